@@ -70,3 +70,15 @@ impl Command {
         Self { program: program.into(), args, ..Self::default() }
     }
 }
+
+/// The processes of a command that a request to stop reaches.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Recipients {
+    /// The first, and the programs that a shell without a handler has started.
+    ThroughShells,
+    /// Only the first.
+    First,
+    /// Only the first, which ignores a signal that it does not handle, as process 1 does.
+    Init,
+}

@@ -40,6 +40,8 @@ mod unsupported;
 #[cfg(not(supported))]
 use unsupported as platform;
 
+#[doc(hidden)]
+pub use config::Recipients;
 pub use config::{Command, Config, GUEST_ROOT, JOURNALS};
 pub use error::Error;
 pub use event::{ConnectionId, Delivery, Event, ExitStatus, NodeId, ProcessId, RequestId};

@@ -68,6 +68,12 @@ impl World {
         fn signal(&mut Self, ProcessId, i32);
         fn terminate(&mut Self, ProcessId);
         fn survives_termination(&Self, ProcessId) -> bool;
+        fn stop(&mut Self, ProcessId, i32, crate::Recipients);
+        fn survives(&Self, ProcessId, i32, crate::Recipients) -> bool;
+        fn resolve(&Self, NodeId, &Path) -> PathBuf;
+        fn replace_path(&mut Self, NodeId, &Path) -> Result<PathBuf, Error>;
+        fn ignore_permissions(&mut Self, NodeId);
+        fn set_label(&mut Self, NodeId, &str);
         fn is_running(&Self, ProcessId) -> bool;
         fn move_names(&mut Self, NodeId, NodeId) -> Result<(), Error>;
         fn add_file(&mut Self, NodeId, &Path, &[u8]) -> Result<(), Error>;

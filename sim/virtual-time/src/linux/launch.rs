@@ -62,13 +62,18 @@ impl Launcher {
         command: &Command,
         working_directory: &Path,
         slot: u64,
+        ignores_permissions: bool,
     ) -> io::Result<Pid> {
         let mut real = std::process::Command::new(format!("/proc/self/fd/{SHIM_FD}"));
         real.arg0(program).arg(program).args(&command.args).current_dir(working_directory);
         real.env_clear().envs(DEFAULT_ENVIRONMENT).env("PATH", search_path(command));
         real.envs(&command.env).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        if let Some((user, group)) = command.user {
-            real.uid(user).gid(group);
+        match command.user {
+            Some(ids @ (1.., _)) if ignores_permissions => {
+                os::change_user_keeping_files(&mut real, ids)
+            }
+            Some((user, group)) => _ = real.uid(user).gid(group),
+            None => {}
         }
         os::prepare_guest(&mut real, &self.channel.file, &self.shim, &self.null);
         self.channel.set(abi::WAKE + slot, 0);

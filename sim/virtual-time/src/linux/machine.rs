@@ -28,6 +28,8 @@ const MAX_HOST_NAME: usize = 64;
 #[derive(Clone, Debug)]
 pub(super) struct Machine {
     pub(super) host_name: String,
+    /// What errors call it.
+    pub(super) label: String,
     pub(super) machine_id: u128,
     pub(super) boot_id: u128,
     /// What its monotonic clock shows in addition to the simulator's, in nanoseconds.
@@ -50,6 +52,7 @@ impl Machine {
         let allowed = |it: char| if it.is_ascii_alphanumeric() { it } else { '-' };
         Self {
             host_name: name.chars().map(allowed).take(MAX_HOST_NAME).collect(),
+            label: name.to_owned(),
             machine_id: random_id(&mut chance),
             boot_id: random_id(&mut chance),
             monotonic_offset: chance.between(UPTIME.0 * SECOND, UPTIME.1 * SECOND) as i64,

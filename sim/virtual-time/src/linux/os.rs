@@ -80,6 +80,33 @@ pub(super) fn prepare_guest(command: &mut Command, shared: &File, shim: &File, n
     unsafe { command.pre_exec(move || reset_process(descriptors)) };
 }
 
+/// Makes `command` run as a user and a group that keep root's access to files, and no other privilege.
+pub(super) fn change_user_keeping_files(command: &mut Command, (user, group): (u32, u32)) {
+    const CAP_DAC_OVERRIDE: u64 = 1;
+    const CAP_FOWNER: u64 = 3;
+    const VERSION_3: u32 = 0x2008_0522;
+    let change = move || {
+        let check = |result: i32| if result < 0 { Err(io::Error::last_os_error()) } else { Ok(()) };
+        let kept: u32 = 1 << CAP_DAC_OVERRIDE | 1 << CAP_FOWNER;
+        let (mut header, sets) = ([VERSION_3, 0], [kept, kept, kept, 0, 0, 0]);
+        // SAFETY: these calls change only the state of the new process, and use only locals.
+        unsafe {
+            // Otherwise `setuid` would drop the capabilities, and `access` would ignore them.
+            check(libc::prctl(libc::PR_SET_SECUREBITS, libc::SECBIT_NO_SETUID_FIXUP as u64))?;
+            check(libc::setgroups(0, ptr::null()))?;
+            check(libc::setgid(group))?;
+            check(libc::setuid(user))?;
+            check(libc::syscall(libc::SYS_capset, header.as_mut_ptr(), sets.as_ptr()) as i32)?;
+            [CAP_DAC_OVERRIDE, CAP_FOWNER].into_iter().try_for_each(|capability| {
+                let raise = libc::PR_CAP_AMBIENT_RAISE as u64;
+                check(libc::prctl(libc::PR_CAP_AMBIENT, raise, capability, 0_u64, 0_u64))
+            })
+        }
+    };
+    // SAFETY: as in `prepare_guest`.
+    unsafe { command.pre_exec(change) };
+}
+
 fn reset_process(descriptors: [(RawFd, RawFd); 3]) -> io::Result<()> {
     const STACK_SIZE: u64 = 8 << 20;
     const CLOSE_RANGE_CLOEXEC: u32 = 4;

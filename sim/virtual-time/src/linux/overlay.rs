@@ -22,6 +22,9 @@ use std::path::{Path, PathBuf};
 
 const SPECIAL_NAME_WORDS: usize = SPECIAL_NAME_BITS as usize / 64;
 
+/// How many links Linux follows in one path.
+pub(super) const MAX_LINKS: usize = 40;
+
 /// Who else sees a file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Layer {
@@ -48,6 +51,8 @@ pub(super) struct Place {
 pub(super) struct Overlay {
     owned: BTreeMap<NodeId, BTreeSet<PathBuf>>,
     pub(super) real_paths: Vec<PathBuf>,
+    /// The nodes on which the user of a command may read and change every file.
+    pub(super) without_permissions: BTreeSet<NodeId>,
     /// A Bloom filter of the names without which a path needs no help from the host.
     pub(super) special_names: [u64; SPECIAL_NAME_WORDS],
 }
@@ -55,7 +60,8 @@ pub(super) struct Overlay {
 impl Default for Overlay {
     fn default() -> Self {
         let special_names = [0; SPECIAL_NAME_WORDS];
-        let mut overlay = Self { owned: BTreeMap::new(), real_paths: Vec::new(), special_names };
+        let (owned, real_paths, without_permissions) = Default::default();
+        let mut overlay = Self { owned, real_paths, without_permissions, special_names };
         overlay.mark_name(OsStr::new(".."));
         overlay
     }

@@ -37,7 +37,7 @@ fn start_shim() -> Result<u64, Error> {
     let launcher = Launcher::new()
         .map_err(|error| unavailable(format!("cannot create shared memory: {error}")))?;
     let real_pid = launcher
-        .launch(Path::new("probe"), &Command::default(), Path::new("/"), 0)
+        .launch(Path::new("probe"), &Command::default(), Path::new("/"), 0, false)
         .map_err(|error| unavailable(explain_launch(&error)))?;
     let mut children = Children::default();
     children.adopt(real_pid);

@@ -26,6 +26,10 @@ pub(super) struct Spawned {
     /// The pipe to its stdin, until the caller closes it.
     pub(super) stdin: Option<PipeId>,
     pub(super) output_bytes: u64,
+    /// Whether its first argument is `-c`.
+    pub(super) is_shell_line: bool,
+    /// The signals that its first process ignores unless it handles them.
+    pub(super) needs_handler: SignalSet,
     /// The system calls and system files that it has asked for in vain, the latest last.
     pub(super) missing: Vec<String>,
 }
@@ -229,7 +233,7 @@ impl Kernel {
     /// Names a process for error messages.
     pub(super) fn describe(&self, pid: Pid) -> String {
         let process = &self.processes[&pid];
-        format!("`{}` on {}", process.program.display(), self.nodes[process.node.0].name)
+        format!("`{}` on {}", process.program.display(), self.nodes[process.node.0].machine.label)
     }
 
     pub(super) fn remove_thread(&mut self, tid: Tid) {

@@ -128,7 +128,12 @@ impl Kernel {
             return None;
         }
         let pid = self.thread(tid).pid;
-        let discarded = self.process(pid).dispositions.without_effect() & !mask;
+        let process = &self.processes[&pid];
+        let (command, dispositions) =
+            (&self.commands[process.command.0 as usize], process.dispositions);
+        let unhandled =
+            if command.pid == pid { command.needs_handler & !dispositions.handled } else { 0 };
+        let discarded = (dispositions.without_effect() | unhandled) & !mask;
         self.process(pid).pending_signals &= !discarded;
         self.thread(tid).pending_signals &= !discarded;
         lowest(self.pending_signals(tid) & !mask)

@@ -2,9 +2,11 @@
 
 use super::abi::{SPECIAL_NAMES, WRITES_REAL_FILES};
 use super::channel::Channel;
-use super::overlay::{Layer, Overlay};
+use super::overlay::{Layer, MAX_LINKS, Overlay};
 use super::world::World;
 use crate::{Error, NodeId};
+use std::ffi::OsStr;
+use std::io;
 use std::path::{Path, PathBuf};
 
 impl World {
@@ -27,18 +29,75 @@ impl World {
     ///
     /// If the world's directory is not writable.
     pub fn add_file(&mut self, node: NodeId, path: &Path, bytes: &[u8]) -> Result<(), Error> {
+        let written = self.own_path(node, path).and_then(|file| std::fs::write(file, bytes));
+        written.map_err(Error::io(format!("create {}", path.display())))
+    }
+
+    /// Gives a node its own version of a path, with all directories above it, and returns where that is.
+    fn own_path(&mut self, node: NodeId, path: &Path) -> io::Result<PathBuf> {
         let missing = path.ancestors().take_while(|it| !self.node_path(node, it).exists()).last();
         let place = self.kernel.overlay.locate(node, missing.unwrap_or(path).to_owned());
-        let mut write = || {
-            if place.layer == Layer::Base {
-                self.kernel.overlay.claim(&self.directory, node, &place)?;
-                self.kernel.overlay.publish(&self.launcher.channel);
+        if place.layer == Layer::Base {
+            self.kernel.overlay.claim(&self.directory, node, &place)?;
+            self.kernel.overlay.publish(&self.launcher.channel);
+        }
+        let file = self.node_path(node, path);
+        file.parent().map_or(Ok(()), std::fs::create_dir_all).map(|()| file)
+    }
+
+    /// Hides what a node sees at an absolute path. Returns the real location at which the caller
+    /// can create a file, a directory or a link in its place.
+    ///
+    /// # Errors
+    ///
+    /// If nodes share the path, or a directory above it is a link.
+    #[doc(hidden)]
+    pub fn replace_path(&mut self, node: NodeId, path: &Path) -> Result<PathBuf, Error> {
+        let mut replace = || {
+            // Through a link, this would remove real files.
+            let is_direct = path.parent().is_some_and(|it| self.resolve(node, it) == it);
+            let layer = self.kernel.overlay.locate(node, path.to_owned()).layer;
+            let is_private = is_direct && matches!(layer, Layer::Base | Layer::Own);
+            let name = path.file_name().filter(|_| is_private && path.is_absolute());
+            self.kernel.overlay.mark_name(name.ok_or(io::ErrorKind::InvalidInput)?);
+            self.kernel.overlay.publish(&self.launcher.channel);
+            let own = self.own_path(node, path)?;
+            match own.symlink_metadata() {
+                Ok(status) if status.is_dir() => std::fs::remove_dir_all(&own)?,
+                Ok(_) => std::fs::remove_file(&own)?,
+                Err(_) => {}
             }
-            let file = self.node_path(node, path);
-            file.parent().map_or(Ok(()), std::fs::create_dir_all)?;
-            std::fs::write(file, bytes)
+            io::Result::Ok(own)
         };
-        write().map_err(Error::io(format!("create {}", path.display())))
+        replace().map_err(Error::io(format!("replace {}", path.display())))
+    }
+
+    /// Follows the links in a path, as a node sees them. The path need not exist, and a loop
+    /// leads to an empty one.
+    #[doc(hidden)]
+    pub fn resolve(&self, node: NodeId, path: &Path) -> PathBuf {
+        let path = std::path::absolute(path).unwrap_or_default();
+        let mut rest = Vec::from_iter(path.iter().rev().map(OsStr::to_owned));
+        let (mut seen, mut links) = (PathBuf::new(), 0..MAX_LINKS);
+        while let Some(name) = rest.pop() {
+            if name == ".." {
+                seen.pop();
+            } else if name != "." {
+                match self.node_path(node, seen.join(&name)).read_link() {
+                    Ok(_) if links.next().is_none() => return PathBuf::new(),
+                    Ok(to) => rest
+                        .extend(self.directory.guest_path(&to).iter().rev().map(OsStr::to_owned)),
+                    Err(_) => seen.push(name),
+                }
+            }
+        }
+        seen
+    }
+
+    /// Lets the [user](crate::Command::user) of a node's later commands use files as root does.
+    #[doc(hidden)]
+    pub fn ignore_permissions(&mut self, node: NodeId) {
+        self.kernel.overlay.without_permissions.insert(node);
     }
 
     /// Lets all nodes change a real file, or the files in a real directory. They outlive the world,

@@ -1,9 +1,10 @@
 //! The part of a world's public interface that asks a command to end.
 
 use super::process::{INIT, Pid, Process};
+use super::signal::bit;
 use super::world::World;
-use crate::ProcessId;
-use libc::SIGTERM;
+use crate::{ProcessId, Recipients};
+use libc::{SIGKILL, SIGTERM};
 
 const SHELLS: [&str; 4] = ["sh", "bash", "dash", "zsh"];
 
@@ -11,14 +12,32 @@ impl World {
     /// Sends `SIGTERM` to a command's first process. If that is a shell without a handler, the programs
     /// that it has started get the signal too, so that a command line behaves like the program in it.
     pub fn terminate(&mut self, process: ProcessId) {
-        for pid in self.recipients(process) {
-            self.kernel.signal_process(pid, SIGTERM, INIT);
+        self.stop(process, SIGTERM, Recipients::ThroughShells);
+    }
+
+    /// Like [`terminate`](Self::terminate), with any signal from 1 to 64.
+    #[doc(hidden)]
+    pub fn stop(&mut self, process: ProcessId, signal: i32, recipients: Recipients) {
+        if signal == SIGKILL {
+            return self.kill(process);
+        } else if recipients == Recipients::Init {
+            self.kernel.commands[process.0 as usize].needs_handler |= bit(signal);
+        }
+        for pid in self.recipients(process, signal, recipients) {
+            self.kernel.signal_process(pid, signal, INIT);
         }
     }
 
     /// Whether [`terminate`](Self::terminate) would differ from [`kill`](Self::kill).
     pub fn survives_termination(&self, process: ProcessId) -> bool {
-        self.recipients(process).into_iter().any(|pid| !self.kernel.dies_of(pid, SIGTERM))
+        self.survives(process, SIGTERM, Recipients::ThroughShells)
+    }
+
+    /// Whether [`stop`](Self::stop) would differ from [`kill`](Self::kill).
+    #[doc(hidden)]
+    pub fn survives(&self, process: ProcessId, signal: i32, recipients: Recipients) -> bool {
+        let survives = |pid| recipients == Recipients::Init || !self.kernel.dies_of(pid, signal);
+        signal != SIGKILL && self.recipients(process, signal, recipients).into_iter().any(survives)
     }
 
     /// Whether any process of a command is left, even if its first one has ended.
@@ -26,15 +45,18 @@ impl World {
         self.kernel.processes.values().any(|it| it.command == process && it.exit_status.is_none())
     }
 
-    fn recipients(&self, command: ProcessId) -> Vec<Pid> {
+    fn recipients(&self, command: ProcessId, signal: i32, recipients: Recipients) -> Vec<Pid> {
+        let command = &self.kernel.commands[command.0 as usize];
         let is_shell =
             |process: &Process| SHELLS.iter().any(|name| process.program.ends_with(name));
-        let (mut pending, mut all) =
-            (vec![self.kernel.commands[command.0 as usize].pid], Vec::new());
+        let (mut pending, mut all) = (vec![command.pid], Vec::new());
         while let Some(pid) = pending.pop() {
             let Some(process) = self.kernel.processes.get(&pid) else { continue };
             all.push(pid);
-            if is_shell(process) && self.kernel.dies_of(pid, SIGTERM) {
+            // A shell catches `SIGINT` for its own purposes if it has `-c`.
+            let has_no_trap = self.kernel.dies_of(pid, signal)
+                || signal == libc::SIGINT && all.len() == 1 && command.is_shell_line;
+            if recipients == Recipients::ThroughShells && is_shell(process) && has_no_trap {
                 pending.extend(self.kernel.find_processes(|_, child| child.parent == pid));
             }
         }

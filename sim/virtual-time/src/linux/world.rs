@@ -98,6 +98,12 @@ impl World {
         node
     }
 
+    /// Sets what errors call a node. It has no effect on the run.
+    #[doc(hidden)]
+    pub fn set_label(&mut self, node: NodeId, label: &str) {
+        self.kernel.nodes[node.0].machine.label = label.to_owned();
+    }
+
     /// Starts a command, which runs during the following calls of [`run_until`](Self::run_until).
     /// This also turns on a node that was powered off, with a new uptime and boot id.
     ///
@@ -126,10 +132,18 @@ impl World {
             reason,
         };
         let program =
-            find_program(command, |path| self.node_path(file_node, path)).map_err(failed)?;
+            find_program(command, |path| self.node_path(file_node, self.resolve(file_node, path)))
+                .map_err(failed)?;
         let slot = self.kernel.free_slot().ok_or_else(|| failed("too many threads".to_owned()))?;
         let directory = self.node_path(file_node, working_directory(command));
-        let launched = self.launcher.launch(&program, command, &directory, self.first_slot + slot);
+        let ignores_permissions = self.kernel.overlay.without_permissions.contains(&node);
+        let launched = self.launcher.launch(
+            &program,
+            command,
+            &directory,
+            self.first_slot + slot,
+            ignores_permissions,
+        );
         let real_pid = launched.map_err(|error| failed(error.to_string()))?;
         self.children.adopt(real_pid);
 
@@ -147,6 +161,8 @@ impl World {
             pid,
             stdin: Some(stdin),
             output_bytes: 0,
+            needs_handler: 0,
+            is_shell_line: command.args.first().is_some_and(|it| it == "-c"),
             missing: Vec::new(),
         });
         kernel.power_on(node);

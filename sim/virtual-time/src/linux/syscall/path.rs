@@ -13,7 +13,7 @@ use libc::*;
 use locklab_core::stable_hash::StableHasher;
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::DirEntryExt;
+use std::os::unix::fs::{DirEntryExt, FileTypeExt};
 use std::path::{Path, PathBuf};
 
 /// Flags that only make real I/O slower. The host models what is durable.
@@ -21,6 +21,17 @@ const DURABILITY_FLAGS: i32 = O_SYNC | O_DSYNC | O_DIRECT;
 
 /// The position in a directory after its last entry. The position of an entry is a hash of its name.
 const END_OF_DIRECTORY: u64 = i32::MAX as u64;
+
+/// The devices through which a guest reaches nobody. It has no terminal of its own.
+const HARMLESS_DEVICES: [&str; 6] =
+    ["/dev/null", "/dev/zero", "/dev/full", "/dev/tty", "/dev/ptmx", "/dev/pts/ptmx"];
+
+/// Whether a real file is a named pipe or a device, of which a node cannot have a copy.
+fn leads_outside(path: &Path) -> bool {
+    let kind = path.metadata().map(|it| it.file_type());
+    kind.is_ok_and(|it| it.is_fifo() || it.is_block_device() || it.is_char_device())
+        && !HARMLESS_DEVICES.iter().any(|it| path == Path::new(it))
+}
 
 impl Turn<'_> {
     pub(super) fn path_call(&mut self, number: c_long) -> Option<Outcome> {
@@ -70,6 +81,7 @@ impl Turn<'_> {
             && path.is_absolute()
             && is_plain(&path)
             && !self.kernel.overlay.has_special_name(&path)
+            && !leads_outside(&path)
         {
             self.note_read(path, flags);
             return Err(Stop::Native);
@@ -85,13 +97,20 @@ impl Turn<'_> {
             return self.install(file, flags);
         } else if *layer == Layer::Generated {
             return self.open_generated(index, found, changes);
+        } else if *layer == Layer::Base
+            && flags & (O_PATH | O_DIRECTORY) == 0
+            && leads_outside(&self.host_path(&found.place))
+        {
+            self.note_missing(seen.display().to_string());
+            return fail(ENXIO);
         } else if changes {
             if seen != Path::new("/dev/null") && seen != Path::new("/dev/tty") {
                 self.leave_isolation()?;
             }
             return self.open_for_change(index, found);
         } else if matches!(layer, Layer::Base | Layer::Real) && is_plain(seen) {
-            self.note_read(if path.is_absolute() { path } else { seen.clone() }, flags);
+            let is_real = path.is_absolute() && (found.is_direct || path.exists());
+            self.note_read(if is_real { path } else { seen.clone() }, flags);
         }
         self.pass_on(index, &found)
     }

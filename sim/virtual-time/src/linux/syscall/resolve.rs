@@ -3,16 +3,13 @@
 use super::super::channel::SCRATCH_BYTES;
 use super::super::directory::{NODES, is_generated, seen_path};
 use super::super::machine::pid_number;
-use super::super::overlay::{Layer, Place};
+use super::super::overlay::{Layer, MAX_LINKS, Place};
 use super::{Outcome, Stop, Turn, fail};
 use crate::NodeId;
 use libc::*;
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
-
-/// How many links Linux follows in one path.
-const MAX_LINKS: usize = 40;
 
 /// A path among the arguments of a call.
 #[derive(Clone, Debug)]

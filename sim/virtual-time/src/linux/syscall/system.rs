@@ -86,9 +86,13 @@ impl Turn<'_> {
                 self.request.args[0] = 0;
                 Err(Stop::Native)
             }
-            SYS_capget => self.capabilities(),
+            SYS_capget | SYS_capset => self.capabilities(number),
             SYS_prctl => match self.int(0) {
                 PR_SET_NAME | PR_GET_NAME | PR_GET_DUMPABLE | PR_CAPBSET_READ => Err(Stop::Native),
+                // Entry points give up root with these.
+                PR_SET_KEEPCAPS | PR_GET_KEEPCAPS | PR_CAPBSET_DROP | PR_SET_SECUREBITS
+                | PR_GET_SECUREBITS | PR_CAP_AMBIENT | PR_SET_NO_NEW_PRIVS
+                | PR_GET_NO_NEW_PRIVS => Err(Stop::Native),
                 PR_SET_PDEATHSIG | PR_SET_DUMPABLE | PR_SET_TIMERSLACK | PR_SET_THP_DISABLE => {
                     Ok(0)
                 }
@@ -115,7 +119,7 @@ impl Turn<'_> {
     }
 
     /// The real kernel would take the guest's process id for that of an unrelated process.
-    fn capabilities(&mut self) -> Outcome {
+    fn capabilities(&mut self, number: c_long) -> Outcome {
         let [header] = self.read_words(self.arg(0))?;
         let (version, pid) = (header as u32, (header >> 32) as u32);
         if pid == 0 {
@@ -124,7 +128,7 @@ impl Turn<'_> {
             return fail(ESRCH);
         }
         let own = self.guest.scratch(&u64::from(version).to_le_bytes());
-        self.execute(SYS_capget, &[own, self.arg(1)])
+        self.execute(number, &[own, self.arg(1)])
     }
 
     fn uptime(&self) -> u64 {
