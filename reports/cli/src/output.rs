@@ -17,6 +17,8 @@ use super::error::CliError;
 use locklab_formats::exit::Exit;
 use locklab_formats::terminal::Terminal;
 use locklab_formats::visible::visible_page;
+#[cfg(unix)]
+use locklab_scenarios::real::secrets::mask;
 use std::io::{self, ErrorKind, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
@@ -36,6 +38,8 @@ static LOST: Mutex<Vec<String>> = Mutex::new(Vec::new());
 /// runtime puts in its place.
 pub(super) fn print(text: &str) {
     let mut out = io::stdout();
+    #[cfg(unix)]
+    let text = &*mask(text);
     let text = visible_page(text, Terminal::of_stdout().colours);
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Ok(()) => {}
@@ -51,6 +55,8 @@ pub(super) fn print(text: &str) {
 /// Only its first line begins at the edge, so that no text from a file can pass for a message of
 /// its own.
 pub(super) fn tell(text: &str) {
+    #[cfg(unix)]
+    let text = &*mask(text);
     let text = visible_page(text, false);
     let mut told = String::new();
     for (place, line) in text.lines().enumerate() {
@@ -67,6 +73,14 @@ pub(super) fn lost(error: &CliError) {
     if !lost.contains(&error) {
         tell(&error);
         lost.push(error);
+    }
+}
+
+/// Removes a directory that a later output has replaced, unless that may not have been written.
+#[cfg(unix)]
+pub(super) fn remove_superseded(directory: &std::path::Path) {
+    if LOST.lock().unwrap_or_else(PoisonError::into_inner).is_empty() {
+        let _only_redundant = std::fs::remove_dir_all(directory);
     }
 }
 

@@ -27,7 +27,7 @@ use locklab_formats::terminal::Terminal;
 use locklab_formats::{html, test_report};
 use locklab_scenarios::real::campaign::{Settings, TestOptions};
 use locklab_scenarios::real::library_test;
-use locklab_scenarios::real::{VirtualLibrary, WallClockLibrary};
+use locklab_scenarios::real::{VirtualLibrary, WallClockLibrary, secrets};
 use locklab_scenarios::sim::text::parse_duration;
 use locklab_scenarios::test_report::TestReport;
 use reporter::Reporter;
@@ -147,6 +147,9 @@ impl Test {
             Err(error) => (failure::report(&self.adapter, &error), Some(error)),
             Ok(report) => (report, None),
         };
+        // These quote errors, which can quote anything.
+        let problems = report.adapter_checks.iter_mut().filter_map(|it| it.problem.as_mut());
+        problems.chain(&mut report.warnings).for_each(|it| *it = secrets::mask(it).into_owned());
         accepted.apply(&mut report);
         let unmet = Unmet::of(&report, required);
         let junit = unmet.as_ref().map_or_else(|| test_report::junit(&report), Unmet::junit);

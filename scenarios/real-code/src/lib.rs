@@ -42,6 +42,8 @@ mod proxy;
 mod recipe;
 mod results;
 mod scaled;
+#[doc(hidden)]
+pub mod secrets;
 pub mod series;
 mod server_names;
 mod server_version;

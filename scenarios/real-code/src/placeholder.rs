@@ -28,6 +28,11 @@ pub(super) fn fill(
         .map_err(|invalid| format!("`{invalid}` stands for nothing"))
 }
 
+/// The template that gives exactly this text.
+pub(super) fn literal(text: &str) -> String {
+    text.replace('{', "{brace}")
+}
+
 /// Returns the first placeholder that is invalid in a recipe of `count` processes.
 pub(super) fn first_invalid(text: &str, count: usize) -> Option<String> {
     substitute(text, &mut |name| value(name, (0, count), &mut |_| Some(String::new()))).err()
@@ -40,6 +45,7 @@ fn value(name: &str, (slot, count): (usize, usize), resolve: &mut Resolve<'_>) -
         ("port", port) => resolve(Placeholder::Port(slot, port)),
         ("host", "") => resolve(Placeholder::Host(slot)),
         ("dir", "") => resolve(Placeholder::Directory(slot)),
+        ("brace", "") => Some("{".to_owned()),
         ("number", "") => Some((slot + 1).to_string()),
         ("link", number) => resolve(Placeholder::Link(slot, slot_of(number)?)),
         (number, rest) => value(rest, (slot_of(number)?, count), resolve),

@@ -16,7 +16,7 @@ use locklab_formats::visible::{visible, visible_path};
 use locklab_scenarios::artifact::Programs;
 use locklab_scenarios::program;
 use locklab_scenarios::real::application_test::{self, APP_FILE, ApplicationArtifact, Overrides};
-use locklab_scenarios::real::{self, VirtualLibrary};
+use locklab_scenarios::real::{self, VirtualLibrary, secrets};
 use locklab_scenarios::test_report::{TestFinding, TestReport};
 use std::path::Path;
 
@@ -117,7 +117,7 @@ pub(super) fn test(
     let mut overrides = Overrides::default();
     overrides.env.extend(test.variables.env.clone());
     overrides.faults.clone_from(&test.faults);
-    let application = open_application(directory, overrides)?;
+    let application = open_application(directory, overrides, test.quiet)?;
     let reporter = Reporter::new(test, accepted, Some(&application));
     application_test::test(&application, &test.settings(), &reporter).map_err(CliError::asked)
 }
@@ -131,10 +131,20 @@ pub(super) fn replay(command: &Replay) -> Result<Option<Exit>, CliError> {
     let recorded = Programs::load(directory).map_err(CliError::asked)?;
     let mut overrides = artifact.overrides().clone();
     overrides.env.extend(command.variables.env.clone());
-    for (key, value) in overrides.env.iter().filter(|_| !quiet) {
+    let env = overrides.env.clone();
+    let application = options.recorded_application(recorded.as_ref(), overrides, *quiet);
+    let missing = artifact.missing_secrets(application.as_ref().ok()).join(", ");
+    if !missing.is_empty() {
+        output::tell(&format!(
+            "note: the test read secrets from the application's files, which a replay may need too: {}",
+            visible(&missing)
+        ));
+    }
+    let application = application?;
+    for (key, value) in env.iter().filter(|_| !quiet) {
+        let value = if secrets::is_secret(key, value) { "***" } else { value };
         output::tell(&format!("replaying with {}", visible(&format!("{key}={value}"))));
     }
-    let application = options.recorded_application(recorded.as_ref(), overrides)?;
     let Some(replay) = replay_within(command, |limits| artifact.replay(&application, limits))?
     else {
         return Ok(Some(Exit::Undecided));
@@ -172,7 +182,7 @@ pub(super) fn shrink(
     crate::stop::end_on_ctrl_c()?;
     let recorded = Programs::load(directory).map_err(CliError::asked)?;
     let application =
-        options.recorded_application(recorded.as_ref(), artifact.overrides().clone())?;
+        options.recorded_application(recorded.as_ref(), artifact.overrides().clone(), false)?;
     let gone = || {
         CliError::asked(format!(
             "{:?} is no longer violated, so there is nothing to shrink",

@@ -63,7 +63,7 @@ pub(super) fn run(
     terminal: &Terminal,
 ) -> Result<Exit, CliError> {
     let overrides = scenario.overrides().map_err(CliError::asked)?;
-    let application = options.recorded_application(None, overrides)?;
+    let application = options.recorded_application(None, overrides, quiet)?;
     let run = scenario.run(&application).map_err(CliError::asked)?;
     if !quiet {
         output::print(&(test_report::story(&run.story, terminal) + "\n"));

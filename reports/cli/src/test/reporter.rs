@@ -2,7 +2,7 @@
 
 use super::Test;
 use super::accepted::Accepted;
-use crate::note;
+use crate::{note, output};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use locklab_formats::ReplayCommands;
 use locklab_formats::terminal::{is_watched, many};
@@ -154,6 +154,25 @@ impl<S: Subject> Observer<S::Artifact> for Reporter<'_, S> {
             _ => many(report.runs(), "run"),
         };
         self.status.set(format!("{runs}, {}", many(report.findings.len(), "bug")));
+    }
+
+    fn save_unshrunk(
+        &self,
+        report: &TestReport,
+        finding: &TestFinding,
+        artifact: &S::Artifact,
+    ) -> Option<PathBuf> {
+        // Shards may share the directory.
+        let shard = report.shards.first().copied().unwrap_or(1);
+        let numbers = (shard..).step_by(report.shard_count.max(1) as usize);
+        let names = numbers.map(|it| format!("{}-{}-unshrunk-{it}", name(report), finding.id()));
+        let directory = names.map(|name| self.out.join(name)).find(|it| !it.exists())?;
+        save(self.subject?, &directory, artifact, finding);
+        Some(directory)
+    }
+
+    fn remove_unshrunk(&self, directory: &Path) {
+        output::remove_superseded(directory);
     }
 
     fn confirmed(&self, finding: &TestFinding) {

@@ -1,22 +1,22 @@
 //! An application that is ready to run in virtual time.
 
-use super::config::{APP_FILE, AppFile, Endpoint, Words, WorkerSpec};
+use super::config::{APP_FILE, AppFile, Endpoint, Words};
 use super::context::{Context, Overrides, why_invalid};
 use super::focus::Focus;
 use super::rare::Usual;
 use super::variables;
+use super::worker::WorkerSpec;
 use crate::supervision::clocks::Epoch;
 use crate::virtual_time::machines::Machines;
 use crate::virtual_time::scripted::Conditions;
 use crate::virtual_time::topology::Topology;
-use crate::{RealError, Recipe, Site};
+use crate::{RealError, Recipe, Site, secrets};
 use locklab_scenarios_core::artifact::Programs;
-use locklab_virtual_time::{Command, NodeId};
+use locklab_virtual_time::{Command, NodeId, World};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -77,22 +77,22 @@ impl Application {
     ///
     /// One message, with the place of the problem.
     pub fn open_with(site: Site, directory: &Path, overrides: Overrides) -> Result<Self, String> {
-        let (mut file, mut recipes) = AppFile::load(directory).map_err(|why| why.to_string())?;
-        file.faults.select(&overrides.faults)?;
-        if let Some(why) = overrides.env.iter().find_map(|(name, value)| why_invalid(name, value)) {
-            return Err(format!("`--env`: {why}"));
-        }
-        let directory = directory.canonicalize().map_err(|why| why.to_string())?;
-        file.build.iter().try_for_each(|words| build(words, &directory))?;
-        let mut own = file.contexts().filter_map(|it| it.directory);
-        if let Some(missing) = own.find(|it| !directory.join(it).is_dir()) {
-            let missing = directory.join(missing);
-            return Err(format!(
-                "{} is not a directory; correct `directory` in {APP_FILE}",
-                missing.display()
-            ));
-        }
-        drop(own);
+        Self::open_with_progress(site, directory, overrides, &|_| {})
+    }
+
+    /// Like [`open_with`](Self::open_with). `tell` gets lines about the progress of `build`.
+    ///
+    /// # Errors
+    ///
+    /// One message, with the place of the problem.
+    pub fn open_with_progress(
+        site: Site,
+        directory: &Path,
+        mut overrides: Overrides,
+        tell: &dyn Fn(&str),
+    ) -> Result<Self, String> {
+        overrides.restore_secrets()?;
+        let (mut file, mut recipes, directory) = prepare(directory, &overrides, tell)?;
         for endpoint in &file.endpoints {
             recipes.push(recorder(endpoint)?);
         }
@@ -181,7 +181,36 @@ impl Application {
             }
         }
         super::kubernetes::install_credentials(self, machines.world())?;
+        for worker in 0..=self.workers.len() {
+            self.file.mounts.install(
+                machines.world(),
+                NodeId(self.slot(worker)),
+                &self.directory,
+            )?;
+        }
+        for (worker, (name, _)) in self.workers.iter().enumerate() {
+            machines.world().set_label(NodeId(self.slot(worker)), name);
+            self.install(self.spec(worker).context(), machines.world(), self.slot(worker))?;
+        }
         Ok(machines)
+    }
+
+    /// Gives a machine the mounts and the user of a command.
+    pub(super) fn install(
+        &self,
+        context: Context<'_>,
+        world: &mut World,
+        slot: usize,
+    ) -> Result<(), RealError> {
+        context.mounts.map_or(Ok(()), |it| it.install(world, NodeId(slot), &self.directory))?;
+        let added = context.user.map_or(Ok(()), |it| it.install(world, NodeId(slot)));
+        added.map_err(|why| failure("add a user", why.to_string()))
+    }
+
+    /// The variables of its files that hold secrets.
+    pub(super) fn secret_names(&self) -> BTreeSet<String> {
+        let all = self.file.all_variables().filter(|(name, it)| secrets::is_secret(name, &it.0));
+        all.map(|(name, _)| name.clone()).collect()
     }
 
     /// The flag that interrupts its runs, and the time that it has already taken.
@@ -231,6 +260,7 @@ impl Application {
     pub(super) fn command(&self, words: &Words, context: Context<'_>) -> Command {
         let own = context.directory.map(|it| self.directory.join(it));
         let mut command = self.topology.command(&words.0, own.as_ref().unwrap_or(&self.directory));
+        command.user = context.user.and_then(|it| it.ids());
         command.env.extend(self.variables.clone());
         let env = self.file.env.iter().chain(context.env.into_iter().flatten());
         command.env.extend(env.map(|(key, it)| (key.clone(), it.0.clone())));
@@ -254,6 +284,15 @@ impl Application {
                 format!("`{tagged}` runs the installed version; `{name}@VERSION` selects another")
             }));
         }
+        if locklab_virtual_time::addresses_are_random() {
+            warnings.push(
+                "address randomization cannot be turned off, so a finding may not replay. In Docker, \
+                 use a seccomp profile that allows `personality`".to_owned());
+        }
+        if file.contexts().filter_map(|it| it.user).any(|it| it.ids().is_none()) {
+            warnings
+                .push("`user` keeps your own ids, because only root can change them".to_owned());
+        }
         let limits = file.faults.describe();
         if !limits.is_empty() {
             warnings.push(format!("the faults are limited, as `[faults]` states: {limits}"));
@@ -269,19 +308,31 @@ impl Application {
     }
 }
 
-fn build(Words(words): &Words, directory: &Path) -> Result<(), String> {
-    let mut command = std::process::Command::new(&words[0]);
-    let output = command.args(&words[1..]).current_dir(directory).stdin(Stdio::null()).output();
-    let why = match output {
-        Ok(output) if output.status.success() => return Ok(()),
-        Ok(output) => format!(
-            "{}\n{}",
-            output.status,
-            String::from_utf8_lossy(&[output.stdout, output.stderr].concat())
-        ),
-        Err(error) => error.to_string(),
-    };
-    Err(format!("the `build` command `{}` failed: {}", words.join(" "), why.trim_end()))
+/// Reads `app.toml`, and runs its `build`. Also returns the absolute directory.
+fn prepare(
+    directory: &Path,
+    overrides: &Overrides,
+    tell: &dyn Fn(&str),
+) -> Result<(AppFile, Vec<Recipe>, PathBuf), String> {
+    let (mut file, recipes) = AppFile::load(directory, overrides).map_err(|why| why.to_string())?;
+    file.faults.select(&overrides.faults)?;
+    if let Some(why) = overrides.env.iter().find_map(|(name, value)| why_invalid(name, value)) {
+        return Err(format!("`--env`: {why}"));
+    }
+    let directory = directory.canonicalize().map_err(|why| why.to_string())?;
+    let _the_build_may_create_some = file.add_secrets(&directory);
+    super::build::run(&file, &directory, tell)?;
+    file.add_secrets(&directory)?;
+    let mut own = file.contexts().filter_map(|it| it.directory);
+    if let Some(missing) = own.find(|it| !directory.join(it).is_dir()) {
+        let missing = directory.join(missing);
+        return Err(format!(
+            "{} is not a directory; correct `directory` in {APP_FILE}",
+            missing.display()
+        ));
+    }
+    drop(own);
+    Ok((file, recipes, directory))
 }
 
 fn recorder(Endpoint { name, reply, .. }: &Endpoint) -> Result<Recipe, String> {

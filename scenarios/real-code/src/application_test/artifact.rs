@@ -16,6 +16,7 @@ use crate::campaign::workload::Runner as _;
 use crate::campaign::{ReplayLimits, artifact};
 use locklab_scenarios_core::test_report::{StoryLine, TestFinding};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -38,6 +39,9 @@ pub struct ApplicationArtifact {
     /// Those of the application when the artifact was saved.
     #[serde(default, skip_serializing_if = "Overrides::is_empty")]
     overrides: Overrides,
+    /// The variables that took secrets from the application's files.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    secrets: BTreeSet<String>,
 }
 
 /// The result of replaying a finding in an application.
@@ -61,8 +65,15 @@ fn hash(run: &Run) -> String {
 impl ApplicationArtifact {
     pub(super) fn new(application: &Application, run: &Run, check: &str) -> Self {
         let trace = trace(application, &run.history).into();
-        let overrides = Overrides::default();
-        Self { check: check.to_owned(), hash: hash(run), case: run.case.clone(), trace, overrides }
+        let (overrides, secrets) = Default::default();
+        Self {
+            check: check.to_owned(),
+            hash: hash(run),
+            case: run.case.clone(),
+            trace,
+            overrides,
+            secrets,
+        }
     }
 
     /// Every message, line of output and event of the run. It is empty after [`load`](Self::load).
@@ -78,6 +89,16 @@ impl ApplicationArtifact {
     /// The variables and faults that the command line gave to the test that saved it.
     pub fn overrides(&self) -> &Overrides {
         &self.overrides
+    }
+
+    /// The secrets that its test took from files, and that this application does not have.
+    pub fn missing_secrets(&self, application: Option<&Application>) -> Vec<&str> {
+        let is_set = |name: &String, it: &Application| {
+            it.overrides.env.contains_key(name) || it.file.all_variables().any(|it| it.0 == name)
+        };
+        let missing =
+            self.secrets.iter().filter(|name| !application.is_some_and(|it| is_set(name, it)));
+        missing.map(String::as_str).collect()
     }
 
     /// The name of the invariant or assertion.
@@ -100,7 +121,11 @@ impl ApplicationArtifact {
     ///
     /// If a file cannot be written.
     pub fn save(&self, directory: &Path, application: &Application) -> io::Result<()> {
-        let saved = Self { overrides: application.overrides.clone(), ..self.clone() };
+        let saved = Self {
+            overrides: application.overrides.without_secrets(),
+            secrets: application.secret_names(),
+            ..self.clone()
+        };
         artifact::save(&directory.join(FILE), &saved, &application.programs())
     }
 
@@ -119,24 +144,23 @@ impl ApplicationArtifact {
             let verdict = run.history.verdicts.get(&self.check);
             matches!(verdict, Some((_, Verdict::Violated(_) | Verdict::Failed(_))))
         };
-        let run = runner.run_in(self.case.clone(), Mode::Full)?;
+        let case = self.case.clone().masked();
+        let run = runner.run_in(case.clone(), Mode::Full)?;
         if fails(&run) || hash(&run) == self.hash {
             return Ok((run, Ok(0)));
         }
         // The programs have changed, so the faults may have missed their messages. A shrunk fault
         // is barely long enough, so each is tried longer too.
-        let survey = Survey::take(runner, self.case.seed)?;
+        let survey = Survey::take(runner, case.seed)?;
         let longer = |it: &Fault| {
             let limit = it.limit(application).unwrap_or_default();
             it.action.resized(it.action.size().saturating_mul(2).min(limit).max(it.action.size()))
         };
-        let faults = self.case.faults.iter().map(|it| Fault { action: longer(it), ..it.clone() });
-        let mut cases = vec![
-            runner.aim(self.case.clone(), 0)?,
-            runner.aim(self.case.with_faults(faults.collect()), 0)?,
-        ];
+        let faults = case.faults.iter().map(|it| Fault { action: longer(it), ..it.clone() });
+        let mut cases =
+            vec![runner.aim(case.clone(), 0)?, runner.aim(case.with_faults(faults.collect()), 0)?];
         let is_alike =
-            |new: &Fault| self.case.faults.iter().any(|old| old.action.kind() == new.action.kind());
+            |new: &Fault| case.faults.iter().any(|old| old.action.kind() == new.action.kind());
         let singles = single_faults(application, &survey).0.into_iter().map(|job| job.case);
         cases.extend(singles.filter(|case| case.faults.iter().all(is_alike)).take(NEARBY_RUNS));
         cases.iter_mut().for_each(|case| case.extra_attempts = MAX_EXTRA_ATTEMPTS);

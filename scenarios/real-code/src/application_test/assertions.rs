@@ -109,7 +109,7 @@ fn parse(line: &str) -> Option<(String, Verdict)> {
         (Kind::Sometimes, true) => Verdict::Unreached,
         _ => Verdict::Violated(format!("the assertion failed{details}")),
     };
-    Some((message, verdict))
+    Some((crate::secrets::mask(&message).into_owned(), verdict))
 }
 
 #[cfg(test)]

@@ -200,6 +200,13 @@ impl Case {
         Self { seed, takes_shortcuts: true, ..Self::default() }
     }
 
+    /// A stored case may be older than the masking of a secret in its messages.
+    pub(super) fn masked(mut self) -> Self {
+        let shapes = self.faults.iter_mut().map(|it| &mut it.message).chain(&mut self.recurring);
+        shapes.for_each(|shape| *shape = crate::secrets::mask_shape(shape));
+        self
+    }
+
     pub(super) fn with_faults(&self, faults: Vec<Fault>) -> Self {
         Self { faults, ..self.clone() }
     }

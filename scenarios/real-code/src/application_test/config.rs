@@ -1,10 +1,13 @@
 //! The description of an application: `app.toml`.
 
-use super::context::{Context, Paths, Setup, add_env_files, why_invalid};
+use super::context::{Context, Overrides, Paths, Setup, why_invalid};
 use super::invariant::Invariant;
 use super::limits::{Limits, Target};
+use super::mounts::Mounts;
+use super::references::{EnvFiles, Sources};
 use super::server::{Entry, Server};
-use crate::Recipe;
+use super::worker::{Restart, WorkerSpec};
+use crate::{Recipe, secrets};
 use locklab_scenarios_core::input::read_input;
 use locklab_scenarios_core::scenario::ScenarioError;
 use locklab_sim::text::optional_duration;
@@ -34,13 +37,20 @@ pub(super) struct AppFile {
     #[serde(default)]
     servers: Vec<Entry>,
     pub(super) build: Option<Words>,
+    /// If it is present, `build` gets only these variables of the shell, and those that tools need.
+    pub(super) build_env: Option<Vec<String>>,
+    /// The files from which references take their values.
+    #[serde(default)]
+    variables: EnvFiles,
+    #[serde(default)]
+    pub(super) mounts: Mounts,
     #[serde(default)]
     pub(super) setup: Setup,
     /// Once the file is loaded, every `env` includes the variables of its `env_file`.
     #[serde(default)]
     pub(super) env: BTreeMap<String, Variable>,
     #[serde(default)]
-    env_file: Paths,
+    env_file: EnvFiles,
     /// The directories that come first in `PATH`.
     #[serde(default)]
     pub(super) path: Paths,
@@ -65,45 +75,6 @@ pub(super) struct AppFile {
     pub(super) faults: Limits,
 }
 
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct WorkerSpec {
-    #[serde(default = "default_name")]
-    pub(super) name: String,
-    pub(super) command: Words,
-    #[serde(default = "one")]
-    pub(super) count: usize,
-    #[serde(default)]
-    pub(super) env: BTreeMap<String, Variable>,
-    #[serde(default)]
-    env_file: Paths,
-    directory: Option<PathBuf>,
-    #[serde(default)]
-    path: Paths,
-    /// Further host names.
-    #[serde(default)]
-    pub(super) hosts: Vec<String>,
-    restart: Option<Restart>,
-    #[serde(default, with = "optional_duration")]
-    pub(super) every: Option<Duration>,
-    /// The time from `SIGTERM` to `SIGKILL`.
-    #[serde(default, with = "optional_duration")]
-    pub(super) grace: Option<Duration>,
-    /// Whether it is spared all faults of its own.
-    #[serde(default)]
-    pub(super) reliable: bool,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(super) enum Restart {
-    Always,
-    OnFailure,
-    Never,
-    /// Always, but at systemd's default pace and within its start limit.
-    Systemd,
-}
-
 /// An HTTP server that records its requests.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -122,14 +93,6 @@ pub(super) struct Words(pub(super) Vec<String>);
 #[derive(Debug, Deserialize)]
 #[serde(try_from = "toml::Value")]
 pub(super) struct Variable(pub(super) String);
-
-fn default_name() -> String {
-    "worker".to_owned()
-}
-
-fn one() -> usize {
-    1
-}
 
 fn http_port() -> std::num::NonZeroU16 {
     std::num::NonZeroU16::new(80).expect("it is not zero")
@@ -167,21 +130,6 @@ impl TryFrom<toml::Value> for Variable {
     }
 }
 
-impl WorkerSpec {
-    pub(super) fn context(&self) -> Context<'_> {
-        Context { directory: self.directory.as_deref(), path: &self.path.0, env: Some(&self.env) }
-    }
-
-    /// Whether a rolling deploy replaces it. Only a service under an orchestrator has those.
-    pub(super) fn is_deployed(&self) -> bool {
-        self.restart() == Restart::Always && self.every.is_none() && !self.reliable
-    }
-
-    pub(super) fn restart(&self) -> Restart {
-        self.restart.unwrap_or(if self.every.is_some() { Restart::Never } else { Restart::Always })
-    }
-}
-
 /// The offending text of the file, and the reason.
 pub(super) type Problem = (String, String);
 
@@ -213,18 +161,28 @@ fn wrong_brackets(text: &str) -> Option<Problem> {
 
 impl AppFile {
     /// Reads the file in this directory, and the configurations of its servers.
-    pub(super) fn load(directory: &Path) -> Result<(Self, Vec<Recipe>), ScenarioError> {
+    pub(super) fn load(
+        directory: &Path,
+        overrides: &Overrides,
+    ) -> Result<(Self, Vec<Recipe>), ScenarioError> {
         let file = directory.join(APP_FILE);
         let called = file.display().to_string().replace('\n', "\\n");
         let bytes = read_input(&file).map_err(|why| ScenarioError::unread(&called, &why, HELP))?;
         let text = String::from_utf8(bytes).map_err(|_| ScenarioError::not_text(&called))?;
+        // A shell would take the carriage returns of a script for parts of its words.
+        let text = text.replace("\r\n", "\n");
         let placed =
             |(words, why): Problem| ScenarioError::of_words((&called, &text), &words, why, HELP);
-        let mut read: Self = toml::from_str(&text).map_err(|why| {
+        let invalid = |why| {
             wrong_brackets(&text)
                 .map_or_else(|| ScenarioError::of_toml(&called, &text, &why), placed)
-        })?;
-        read.read_env_files(directory).map_err(placed)?;
+        };
+        let mut document = toml::de::DeTable::parse(&text).map_err(invalid)?;
+        let sources = Sources::resolve(document.get_mut(), directory, &overrides.env)
+            .map_err(|(span, why)| placed((text.get(span).unwrap_or_default().to_owned(), why)))?;
+        let mut read = Self::deserialize(toml::Deserializer::from(document)).map_err(invalid)?;
+        read.read_env_files(&sources).map_err(placed)?;
+        read.servers().for_each(Server::add_secrets);
         let recipes = read.recipes(directory).and_then(|it| read.check(&it).map(|()| it));
         Ok((read, recipes.map_err(placed)?))
     }
@@ -236,7 +194,7 @@ impl AppFile {
     pub(super) fn env_files(&self) -> impl Iterator<Item = &PathBuf> {
         let own = self.workers.iter().map(|it| &it.env_file);
         let own = own.chain(self.setup.0.iter().map(|it| &it.env_file));
-        own.chain([&self.env_file]).flat_map(|it| &it.0)
+        own.chain([&self.env_file, &self.variables]).flat_map(|it| &it.0).map(|it| &it.path)
     }
 
     pub(super) fn contexts(&self) -> impl Iterator<Item = Context<'_>> {
@@ -244,11 +202,28 @@ impl AppFile {
         workers.chain(self.setup.0.iter().map(|it| it.context()))
     }
 
-    fn read_env_files(&mut self, directory: &Path) -> Result<(), Problem> {
+    pub(super) fn all_variables(&self) -> impl Iterator<Item = (&String, &Variable)> {
+        self.contexts().filter_map(|it| it.env).flatten().chain(&self.env)
+    }
+
+    /// Completes the secrets with those of the mounts, and with the names that reports must show.
+    pub(super) fn add_secrets(&self, directory: &Path) -> Result<(), String> {
+        let mut mounts = self.contexts().filter_map(|it| it.mounts).chain([&self.mounts]);
+        let added = mounts.try_for_each(|it| it.add_secrets(directory));
+        let own = directory.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        let names = self.servers().flat_map(Server::names).chain([&own]);
+        let names = names.chain(self.workers.iter().map(|it| &it.name));
+        let names = names.chain(self.endpoints.iter().map(|it| &it.name));
+        let names = names.chain(self.invariants.iter().map(|it| &it.name));
+        names.for_each(|name| secrets::known().keep_readable(name));
+        added
+    }
+
+    fn read_env_files(&mut self, sources: &Sources<'_>) -> Result<(), Problem> {
         let own = self.workers.iter_mut().map(|it| (&mut it.env, &it.env_file));
-        let own = own.chain(self.setup.0.iter_mut().map(|it| (&mut it.env, &it.env_file)));
-        own.chain([(&mut self.env, &self.env_file)])
-            .try_for_each(|(env, files)| add_env_files(env, files, directory))
+        own.chain(self.setup.0.iter_mut().map(|it| (&mut it.env, &it.env_file)))
+            .try_for_each(|(env, files)| sources.add_files(env, files, &self.env))?;
+        sources.add_files(&mut self.env, &self.env_file, &BTreeMap::new())
     }
 
     pub(super) fn longest_schedule(&self) -> Duration {
@@ -307,8 +282,15 @@ impl AppFile {
                 return fail(&format!("{key} ="), format!("`{key}` must be from 100ms to 1day"));
             }
         }
-        for (name, value) in self.contexts().filter_map(|it| it.env).flatten().chain(&self.env) {
+        for (name, value) in self.all_variables() {
             why_invalid(name, &value.0).map_or(Ok(()), |why| fail(name, why))?;
+        }
+        if self
+            .workers
+            .iter()
+            .any(|it| it.max_restarts.is_some() && it.restart() != Restart::OnFailure)
+        {
+            return fail("max_restarts", r#"`max_restarts` needs `restart = "on-failure"`"#.into());
         }
         self.check_names(recipes)
     }

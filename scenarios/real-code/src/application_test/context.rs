@@ -1,6 +1,10 @@
 //! Where a command runs, and with which variables.
 
-use super::config::{Problem, Variable, Words};
+use super::config::{Variable, Words};
+use super::mounts::Mounts;
+use super::references::EnvFiles;
+use super::user::User;
+use crate::secrets;
 use dotenv::{EnvLoader, EnvSequence};
 use locklab_scenarios_core::input::read_input;
 use serde::{Deserialize, Serialize};
@@ -16,6 +20,9 @@ pub struct Overrides {
     pub env: BTreeMap<String, String>,
     /// The only kinds of fault to inject. If it is empty, `[faults]` alone decides.
     pub faults: Vec<String>,
+    /// The variables whose values a finding has left out of `env`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) secrets: Vec<String>,
 }
 
 /// The keys that a worker or a step of `setup` adds to those of the whole application.
@@ -24,6 +31,8 @@ pub(super) struct Context<'a> {
     pub(super) directory: Option<&'a Path>,
     pub(super) path: &'a [PathBuf],
     pub(super) env: Option<&'a BTreeMap<String, Variable>>,
+    pub(super) mounts: Option<&'a Mounts>,
+    pub(super) user: Option<&'a User>,
 }
 
 /// One path, or a list of them.
@@ -48,10 +57,41 @@ pub(super) struct Step {
     #[serde(default)]
     pub(super) env: BTreeMap<String, Variable>,
     #[serde(default)]
-    pub(super) env_file: Paths,
+    pub(super) env_file: EnvFiles,
+    #[serde(default)]
+    mounts: Mounts,
+    user: Option<User>,
 }
 
 impl Overrides {
+    /// What a finding may record.
+    pub(super) fn without_secrets(&self) -> Self {
+        let mut env = self.env.clone();
+        let is_secret = |name: &String, value: &mut String| {
+            self.secrets.contains(name) || secrets::is_secret(name, value)
+        };
+        let secrets = env.extract_if(.., is_secret).map(|(name, _)| name).collect();
+        Self { env, secrets, faults: self.faults.clone() }
+    }
+
+    /// Takes the secrets that are not in `env` from variables of this process.
+    pub(super) fn restore_secrets(&mut self) -> Result<(), String> {
+        let mut missing = Vec::new();
+        for name in &self.secrets {
+            let given = self.env.remove(name);
+            match given.or(std::env::var(format!("LOCKLAB_SECRET_{name}")).ok()) {
+                Some(value) => _ = self.env.insert(name.clone(), value),
+                None => missing.push(&**name),
+            }
+        }
+        let Some(first) = missing.first() else { return Ok(()) };
+        Err(format!(
+            "the finding needs secrets that were not saved with it: {}\n  help: pass `--env {first}=VALUE` \
+             to `replay`, or set LOCKLAB_SECRET_{first}",
+            missing.join(", ")
+        ))
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         *self == Self::default()
     }
@@ -84,17 +124,23 @@ impl TryFrom<toml::Value> for Setup {
 
 impl Step {
     pub(super) fn new(name: Option<String>, command: Words) -> Self {
-        let (directory, path, env, env_file) = Default::default();
-        Self { name, command, directory, path, env, env_file }
+        let (directory, path, env, env_file, mounts, user) = Default::default();
+        Self { name, command, directory, path, env, env_file, mounts, user }
     }
 
     pub(super) fn context(&self) -> Context<'_> {
-        Context { directory: self.directory.as_deref(), path: &self.path.0, env: Some(&self.env) }
+        Context {
+            directory: self.directory.as_deref(),
+            path: &self.path.0,
+            env: Some(&self.env),
+            mounts: Some(&self.mounts),
+            user: self.user.as_ref(),
+        }
     }
 }
 
-/// Reads a file of `KEY=VALUE` lines, in the syntax of Docker Compose. A value can refer to an earlier
-/// one, but not to a variable of this process.
+/// Reads a file of `KEY=VALUE` lines for an application without `variables`. A value can refer to an
+/// earlier one, but not to a variable of this process.
 ///
 /// # Errors
 ///
@@ -102,6 +148,8 @@ impl Step {
 pub fn read_env_file(file: &Path) -> Result<BTreeMap<String, String>, String> {
     let shown = file.display();
     let bytes = read_input(file).map_err(|why| format!("cannot read `{shown}`: {why}"))?;
+    super::env_file::check_size(&String::from_utf8_lossy(&bytes))
+        .map_err(|why| format!("{shown}:{why}"))?;
     let loader = EnvLoader::with_reader(&bytes[..]).sequence(EnvSequence::InputOnly);
     match loader.substitution(true).load() {
         Ok(variables) => Ok(variables.into_iter().collect()),
@@ -110,21 +158,6 @@ pub fn read_env_file(file: &Path) -> Result<BTreeMap<String, String>, String> {
         }
         Err(why) => Err(format!("cannot read `{shown}`: {why}")),
     }
-}
-
-/// Adds the variables of files to a table. The table takes precedence, and then the last file.
-pub(super) fn add_env_files(
-    env: &mut BTreeMap<String, Variable>,
-    Paths(files): &Paths,
-    directory: &Path,
-) -> Result<(), Problem> {
-    for file in files.iter().rev() {
-        let read = read_env_file(&directory.join(file));
-        for (key, value) in read.map_err(|why| (file.display().to_string(), why))? {
-            env.entry(key).or_insert(Variable(value));
-        }
-    }
-    Ok(())
 }
 
 /// Why a variable cannot be given to a program, if it cannot.

@@ -21,7 +21,7 @@ use super::traffic::{Effect, Message, effect, reply_shape, request_shape};
 use crate::RealError;
 use crate::campaign::fault::Action;
 use crate::campaign::injector::Injector;
-use crate::campaign::workload::{MAX_ENTRIES, too_costly};
+use crate::campaign::workload::MAX_ENTRIES;
 use crate::virtual_time::machines::{Activity, Machines};
 use locklab_host::environment::Notice;
 use locklab_protocols::time::Time;
@@ -182,6 +182,8 @@ impl<'a> Driver<'a> {
         let file = &self.application.file;
         self.create_directory(Path::new(SHARED_DIRECTORY))?;
         for step in &file.setup.0 {
+            let operator = self.operator();
+            self.application.install(step.context(), self.machines.world(), operator)?;
             let outcome = self.execute_in(&step.command, step.context())?;
             if !outcome.is_success() {
                 let name = step.name.as_ref().map(|it| format!(" at {it:?}")).unwrap_or_default();
@@ -266,7 +268,25 @@ impl<'a> Driver<'a> {
             Some(Activity::Notice(_)) | None => {}
         }
         self.note_leaders();
-        if self.history.log.len() > MAX_ENTRIES { Err(too_costly()) } else { Ok(()) }
+        if self.history.log.len() > MAX_ENTRIES { Err(self.too_costly()) } else { Ok(()) }
+    }
+
+    /// The error for a full log, with the worker that has filled most of it.
+    fn too_costly(&self) -> RealError {
+        let mut counts = BTreeMap::new();
+        for (_, entry) in &self.history.log {
+            let source = match entry {
+                Entry::Output(worker, _) => (*worker, "lines of output; reduce its logging"),
+                Entry::Message(it) => (it.worker, "messages; make it poll less often"),
+                Entry::Fault(..) | Entry::Event(..) => continue,
+            };
+            *counts.entry(source).or_insert(0_usize) += 1;
+        }
+        let mut why = format!("it exceeded {MAX_ENTRIES} messages and lines of output");
+        if let Some(((worker, what), _)) = counts.into_iter().max_by_key(|it| it.1) {
+            why += &format!(", mostly {}'s {what}", self.application.workers[worker].0);
+        }
+        failure("continue the run", why)
     }
 
     fn note_leaders(&mut self) {
@@ -332,5 +352,5 @@ impl<'a> Driver<'a> {
 
 fn append(output: &mut Vec<u8>, bytes: &[u8]) {
     output.extend_from_slice(bytes);
-    output.drain(..output.len().saturating_sub(MAX_OUTPUT));
+    crate::secrets::cut(output, MAX_OUTPUT);
 }

@@ -35,7 +35,9 @@ impl Focus {
     pub(super) fn record(&mut self, node: usize, is_request: bool, bytes: &[u8]) {
         let size = self.nodes.entry(node).or_default();
         match is_request {
-            true => self.words.extend(words(&String::from_utf8_lossy(bytes))),
+            true => {
+                self.words.extend(words(&crate::secrets::mask(&String::from_utf8_lossy(bytes))))
+            }
             false => *size += bytes.len(),
         }
     }

@@ -168,7 +168,7 @@ pub(super) fn refusal(reply: &[u8]) -> Option<String> {
 }
 
 fn shortened(line: &str) -> String {
-    line.trim().chars().take(MAX_LINE_LENGTH).collect()
+    crate::secrets::mask(line).trim().chars().take(MAX_LINE_LENGTH).collect()
 }
 
 pub(super) fn last_lines(output: &str) -> String {

@@ -38,9 +38,9 @@ pub(super) fn write(application: &Application, case: &Case) -> String {
     };
     let mut top = Table::from_iter(top.into_iter().map(readable));
     top.insert("application".to_owned(), json!(application.name()));
-    if !application.overrides.env.is_empty() {
-        top.insert("env".to_owned(), json!(application.overrides.env));
-    }
+    let Overrides { env, secrets, .. } = application.overrides.without_secrets();
+    top.extend((!env.is_empty()).then(|| ("env".to_owned(), json!(env))));
+    top.extend((!secrets.is_empty()).then(|| ("secrets".to_owned(), json!(secrets))));
     write_table(&mut text, top, &["application"]);
     for fault @ Fault { sent_ns, worker, peer, is_request, message, action, .. } in &case.faults {
         let (name, mut settings) = write_action(json!(action), MILLISECONDS);
@@ -125,12 +125,19 @@ impl ApplicationScenario {
     pub fn overrides(&self) -> Result<Overrides, String> {
         let env = self.0.get("env").cloned().map(serde_json::from_value).transpose();
         let env = env.map_err(|_| "the scenario's `env` must be a table of strings".to_owned())?;
-        Ok(Overrides { env: env.unwrap_or_default(), ..Overrides::default() })
+        let secrets = self.0.get("secrets").cloned().map(serde_json::from_value).transpose();
+        let secrets =
+            secrets.map_err(|_| "the scenario's `secrets` must be a list of names".to_owned())?;
+        Ok(Overrides {
+            env: env.unwrap_or_default(),
+            secrets: secrets.unwrap_or_default(),
+            ..Overrides::default()
+        })
     }
 
     fn case(&self, application: &Application) -> Result<Case, String> {
         let (mut top, mut case) = (self.0.clone(), table(json!(Case::default())));
-        top.retain(|key, _| key != "application" && key != "env");
+        top.retain(|key, _| !["application", "env", "secrets"].contains(&&**key));
         let read = |(number, fault)| {
             read_fault(application, fault).map_err(|why| format!("fault {number}: {why}"))
         };
@@ -151,7 +158,7 @@ impl ApplicationScenario {
             why.to_string().replace("_ms`", "`").replace("`faults`", "`fault`")
         };
         let case = Case { faults, ..serde_json::from_value(case.into()).map_err(wrong)? };
-        Ok(case.validate(application).map(|()| case.clone())?)
+        Ok(case.validate(application).map(|()| case.masked())?)
     }
 
     /// Runs the case once, with each fault at the nearest message of its kind.

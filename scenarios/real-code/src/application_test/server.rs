@@ -4,8 +4,9 @@
 use super::config::Words;
 use super::context::Step;
 use super::invariant::sql_command;
+use crate::placeholder::literal;
 use crate::virtual_time::topology::Service;
-use crate::{Durability, Recipe, ServerCheck, recipe, recipe_text};
+use crate::{Durability, Recipe, ServerCheck, recipe, recipe_text, secrets};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -65,6 +66,16 @@ impl TryFrom<toml::Value> for Entry {
 }
 
 impl Server {
+    pub(super) fn add_secrets(&self) {
+        let mut known = secrets::known();
+        self.password.iter().chain(&self.root_password).for_each(|it| known.add("PASSWORD", it));
+        known.add_variable("ARGUMENT", &self.arguments.join(" "));
+    }
+
+    pub(super) fn names(&self) -> impl Iterator<Item = &String> {
+        self.hosts.iter().chain([&self.config]).chain(&self.user).chain(&self.database)
+    }
+
     /// Reads its configuration. `earlier` are those of the servers before it.
     pub(super) fn recipe(
         &mut self,
@@ -137,14 +148,14 @@ impl Server {
                         process.power_failure = Durability::Everything;
                     }
                     if let Some(password) = &self.password {
-                        process.start.extend(["--requirepass".to_owned(), password.clone()]);
+                        process.start.extend(["--requirepass".to_owned(), literal(password)]);
                         let login =
                             format!("*2\r\n$4\r\nAUTH\r\n${}\r\n{password}\r\n", password.len());
                         process.ready.ask.iter_mut().for_each(|ask| ask.insert_str(0, &login));
                     }
                 }
                 "mysql" => {
-                    if let Some(Words(run)) = self.mysql_login("127.0.0.1", "{port}") {
+                    if let Some(Words(run)) = self.mysql_login("127.0.0.1", "{port}", literal) {
                         process.ready =
                             ServerCheck { ask: None, port: None, hears: String::new(), run };
                     }
@@ -153,7 +164,7 @@ impl Server {
                     let keys =
                         [("USER", &self.user), ("PASS", &self.password), ("VHOST", &self.database)];
                     let given = keys.into_iter().filter_map(|(key, it)| {
-                        Some(format!("RABBITMQ_DEFAULT_{key}={}", it.as_ref()?))
+                        Some(format!("RABBITMQ_DEFAULT_{key}={}", literal(it.as_ref()?)))
                     });
                     let prefix = Vec::from_iter(["env".to_owned()].into_iter().chain(given));
                     let commands = process.prepare.iter_mut().chain([&mut process.start]);
@@ -164,27 +175,29 @@ impl Server {
                 _ => {}
             }
         }
-        recipe.check().map_err(|(_, why)| format!("{why}; leave out the braces"))
+        recipe.check().map_err(|(_, why)| {
+            format!("{why}; leave out the braces, or write `{{brace}}` for `{{`")
+        })
     }
 
     fn address<'a>(&self, services: &'a [Service]) -> Option<&'a (String, u16)> {
         services.iter().find(|it| it.name == self.name)?.addresses.first()
     }
 
-    fn mysql_login(&self, host: &str, port: &str) -> Option<Words> {
+    fn mysql_login(&self, host: &str, port: &str, escape: fn(&str) -> String) -> Option<Words> {
         let own = self.user.as_deref().zip(self.password.as_deref());
         let logins = own.into_iter().chain(self.root_password().map(|it| ("root", it)));
         let logins = Vec::from_iter(logins.flat_map(|(user, password)| [user, password]));
-        let words = ["sh", "-c", MYSQL_LOGIN, "sh", host, port].into_iter().chain(logins.clone());
+        let words = ["sh", "-c", MYSQL_LOGIN, "sh", host, port].map(str::to_owned).into_iter();
         (self.program == "mysql" && !logins.is_empty())
-            .then(|| Words(words.map(str::to_owned).collect()))
+            .then(|| Words(words.chain(logins.into_iter().map(escape)).collect()))
     }
 
     /// The commands that make its account usable.
     pub(super) fn setup(&self, services: &[Service]) -> impl Iterator<Item = Step> + use<> {
         let login = self
             .address(services)
-            .and_then(|(host, port)| self.mysql_login(host, &port.to_string()));
+            .and_then(|(host, port)| self.mysql_login(host, &port.to_string(), str::to_owned));
         let login = login.map(|it| Step::new(Some(format!("the login to {}", self.name)), it));
         self.account(services).into_iter().chain(login)
     }

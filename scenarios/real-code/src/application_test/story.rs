@@ -21,6 +21,7 @@ use super::runner::{Run, Runner};
 
 use crate::campaign::fault::Action;
 use crate::campaign::story;
+use crate::secrets::mask;
 use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::{Property, StoryLine, StoryLineKind, TestFinding};
 use std::time::Duration;
@@ -47,7 +48,7 @@ impl Run {
 /// Describes a check that is violated, or could not run. Its story has only the result of the check.
 pub(super) fn outline(application: &Application, run: &Run, name: &str) -> TestFinding {
     let (at, reason) = run.history.violation(name).unwrap_or((run.history.end, "it could not run"));
-    let text = format!("{name:?} is violated: {reason}");
+    let text = format!("{name:?} is violated: {}", mask(reason));
     let end = StoryLine { at: at.0, node: "check".to_owned(), kind: StoryLineKind::Call, text };
     let erased = run.history.erased_server.map(|slot| data_loss(application.target_name(slot)));
     let invariant = application.file.invariants.iter().find(|it| it.name == name);
@@ -55,7 +56,8 @@ pub(super) fn outline(application: &Application, run: &Run, name: &str) -> TestF
     let sentences = [format!("{reason}, {}", case.describe())].into_iter();
     let sentences =
         sentences.chain(invariant.and_then(|it| it.test.details())).chain(erased.clone());
-    let summary = TestFinding::invariant_summary(name, &Vec::from_iter(sentences).join(". "));
+    let summary =
+        TestFinding::invariant_summary(name, &mask(&Vec::from_iter(sentences).join(". ")));
     let faults = case.faults.iter().map(|it| it.action);
     let mut finding = story::finding((guarantee(name), summary), faults, vec![end]);
     finding.faults.extend(erased.map(|_| TestFinding::DATA_LOSS.to_owned()));

@@ -71,6 +71,7 @@ fn outline(text: &str, words: usize) -> String {
     .join(" ");
     let all = text.split(|it: char| !it.is_alphanumeric() && it != '_').filter(|it| !it.is_empty());
     let is_data = |word: &str| word.len() > 20 || word.contains(|it: char| it.is_ascii_digit());
+    let is_data = |word: &str| crate::secrets::test_unmasked(word, is_data);
     let mut all = Vec::from_iter(all.map(|word| if is_data(word) { "#" } else { word }));
     all.dedup();
     all[..all.len().min(words)].join(" ")

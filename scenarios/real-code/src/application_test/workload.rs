@@ -122,6 +122,7 @@ fn empty_report(application: &Application) -> TestReport {
         report.count_check((name, guarantee(name)), 0);
     }
     for name in super::catalogue::declared(&application.directory) {
+        let name = crate::secrets::mask(&name);
         report.count_check((&name, guarantee(&name)), 0);
     }
     report.warnings.extend(application.warnings());

@@ -9,6 +9,7 @@ use super::workload::{Case, Observer, Runner, Witness, Workload};
 use crate::RealError;
 use locklab_scenarios_core::test_report::{SCHEMA, TestReport};
 use locklab_sim::runs_are_stopped;
+use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// How often a random case is drawn again because it has the faults of a known bug.
@@ -212,8 +213,9 @@ impl<R: Runner, W: Workload<R>> Campaign<'_, R, W> {
         match runner.confirm(witness.clone()) {
             Ok(Some(bug)) => {
                 if self.state().findings.pending.insert(cause.clone()) {
-                    is_new.then(|| self.observer.confirmed(&runner.describe(&bug).0));
+                    let saved = is_new.then(|| self.announce(runner, &bug)).flatten();
                     self.report(runner, bug, job.source, found_after);
+                    saved.iter().for_each(|it| self.observer.remove_unshrunk(it));
                     self.state().findings.pending.remove(&cause);
                 }
             }
@@ -234,6 +236,13 @@ impl<R: Runner, W: Workload<R>> Campaign<'_, R, W> {
             }
             Err(_) => {}
         }
+    }
+
+    fn announce(&self, runner: &R, bug: &Witness<R>) -> Option<PathBuf> {
+        let (finding, artifact) = runner.describe(bug);
+        let saved = self.observer.save_unshrunk(&self.state().tally.report, &finding, &artifact);
+        self.observer.confirmed(&finding);
+        saved
     }
 
     /// Shrinks a confirmed bug, checks that it replays, and adds it to the report.

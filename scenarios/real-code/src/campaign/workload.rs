@@ -7,6 +7,7 @@ use super::shrink::Shrunk;
 use super::tally::Tally;
 use crate::RealError;
 use locklab_scenarios_core::test_report::{TestFinding, TestReport};
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// A run that records more messages and lines of output than this is ended.
@@ -144,6 +145,14 @@ pub(crate) trait Workload<R: Runner>: Send {
 pub trait Observer<Artifact>: Sync {
     /// A case has been run.
     fn ran(&self, report: &TestReport);
+
+    /// Saves a bug before it is announced, so that it is not lost if the test is killed. Returns where.
+    fn save_unshrunk(&self, _: &TestReport, _: &TestFinding, _: &Artifact) -> Option<PathBuf> {
+        None
+    }
+
+    /// That bug has been saved in its final form.
+    fn remove_unshrunk(&self, _directory: &Path) {}
 
     /// A new bug has been confirmed, and is about to be shrunk.
     fn confirmed(&self, _finding: &TestFinding) {}

@@ -55,7 +55,7 @@ impl Log {
         let start = line_start(&self.end);
         self.end.extend_from_slice(bytes);
         let completed = self.end[start..line_start(&self.end)].to_vec();
-        self.end.drain(..self.end.len().saturating_sub(TAIL_SIZE));
+        crate::secrets::cut(&mut self.end, TAIL_SIZE);
         completed
     }
 
@@ -83,6 +83,7 @@ impl Log {
         let rest = self.length - self.head.len();
         let gap: &[u8] = if rest > self.end.len() { b"\n[...]\n" } else { b"" };
         let text = [&self.head, gap, &self.end[self.end.len().saturating_sub(rest)..]].concat();
+        let text = crate::secrets::mask(&String::from_utf8_lossy(&text)).into_owned();
         fs::create_dir_all(directory).and_then(|()| fs::write(&path, text)).ok().map(|()| path)
     }
 }

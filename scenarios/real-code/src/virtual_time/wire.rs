@@ -150,8 +150,9 @@ impl Decoder {
 }
 
 /// Replaces each run of whitespace or control characters with one space, and omits the middle of a
-/// long text. The end of a request often has its expiry.
+/// long text. The end of a request often has its expiry. Secrets are masked first.
 fn fit(text: &str, length: usize) -> String {
+    let text = &*crate::secrets::mask(text);
     let line = squeeze_ascii(text).unwrap_or_else(|| {
         let words = text.split(|c: char| c.is_whitespace() || c.is_control());
         words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")

@@ -185,9 +185,12 @@ fn arguments(adapter: &str, server: Option<&str>) -> String {
 pub(crate) fn open_application(
     directory: &Path,
     overrides: Overrides,
+    quiet: bool,
 ) -> Result<Application, CliError> {
-    let application =
-        Application::open_with(new_site()?, directory, overrides).map_err(CliError::asked)?;
+    let application = Application::open_with_progress(new_site()?, directory, overrides, &|it| {
+        crate::note(quiet, it)
+    })
+    .map_err(CliError::asked)?;
     let (directory, servers) = application.sources();
     used::record(&directory, &servers);
     Ok(application)
@@ -199,6 +202,7 @@ impl super::LibraryOptions {
         &self,
         recorded: Option<&Programs>,
         overrides: Overrides,
+        quiet: bool,
     ) -> Result<Application, CliError> {
         let directory = match (self.adapter.as_slice(), recorded) {
             _ if self.server.is_some() || !self.options().is_empty() => {
@@ -213,6 +217,6 @@ impl super::LibraryOptions {
                 ));
             }
         };
-        open_application(Path::new(directory), overrides)
+        open_application(Path::new(directory), overrides, quiet)
     }
 }

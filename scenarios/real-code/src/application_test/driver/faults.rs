@@ -99,6 +99,10 @@ impl Driver<'_> {
         let message = message.filter(|_| after_clock_reads == 0);
         let mut fault = Injection { action, client, service, leader, message, backoff };
         let (victim, mut text) = (fault.victim(), self.injector.describe(&fault));
+        if action == Action::Stop {
+            text =
+                text.replacen("SIGTERM", self.application.spec(worker).stop_signal().as_str(), 1);
+        }
         if after_clock_reads > 0 {
             text += ", just after it has read its clock";
         }

@@ -72,9 +72,12 @@ impl Driver<'_> {
         {
             let (name, why) =
                 (&self.application.workers[index].0, &self.history.workers[index].last_failure);
-            verdict = Verdict::Violated(format!(
-                "{name} reaches systemd's start limit, and stays down ({why})"
-            ));
+            let limit = self
+                .application
+                .spec(index)
+                .max_restarts
+                .map_or("systemd's start limit", |_| "its `max_restarts`");
+            verdict = Verdict::Violated(format!("{name} reaches {limit}, and stays down ({why})"));
         }
         self.history.verdicts.insert(RECOVERY.to_owned(), (self.now(), verdict));
         Ok(())

@@ -31,18 +31,22 @@ enum Task {
 
 impl Driver<'_> {
     pub(super) fn note_handlers(&mut self, index: usize) {
+        let spec = self.application.spec(index);
         let (worker, world) = (&mut self.history.workers[index], self.machines.world());
         worker.handles_sigterm = worker.handles_sigterm
-            || worker.processes.iter().any(|it| world.survives_termination(it.id));
+            || worker
+                .processes
+                .iter()
+                .any(|it| world.survives(it.id, spec.stop_signal() as i32, spec.recipients()));
     }
 
     pub(super) fn stop_worker(&mut self, index: usize) {
-        let (due, grace) =
-            (self.now(), self.application.spec(index).grace.unwrap_or(DEFAULT_GRACE));
+        let spec = self.application.spec(index);
+        let (due, grace) = (self.now(), spec.grace.unwrap_or(DEFAULT_GRACE));
         for process in self.history.workers[index].processes.iter_mut().filter(|it| !it.is_stopping)
         {
             process.is_stopping = true;
-            self.machines.world().terminate(process.id);
+            self.machines.world().stop(process.id, spec.stop_signal() as i32, spec.recipients());
             self.shutdowns.push(Timer {
                 due,
                 task: Task::AwaitEnd { process: process.id, deadline: due + grace },
@@ -81,7 +85,11 @@ impl Driver<'_> {
         self.history.workers[worker].is_absent = true;
         self.record(Entry::Fault(
             old,
-            format!("gets SIGTERM, and {} replaces it", self.application.node_name(new)),
+            format!(
+                "gets {}, and {} replaces it",
+                self.application.spec(worker).stop_signal(),
+                self.application.node_name(new)
+            ),
         ));
         self.stop_worker(worker);
         let moved = self.machines.world().move_names(NodeId(old), NodeId(new));
@@ -99,7 +107,10 @@ impl Driver<'_> {
                     .push(Timer { due, task: Task::AwaitEnd { process, deadline } });
             }
             true => Entry::Fault(slot, "gets SIGKILL at the end of its grace period".to_owned()),
-            false => Entry::Event(slot, "ends after its SIGTERM".to_owned()),
+            false => Entry::Event(
+                slot,
+                format!("ends after its {}", self.application.spec(index).stop_signal()),
+            ),
         };
         self.end_process(index, position, false);
         self.record(entry);

@@ -4,8 +4,8 @@ use super::starts::Start;
 use super::{Driver, Entry, append};
 use crate::RealError;
 use crate::application_test::assertions::AssertionFiles;
-use crate::application_test::config::Restart;
 use crate::application_test::outcome::{Outcome, Verdict, last_lines};
+use crate::application_test::worker::Restart;
 use locklab_protocols::time::Time;
 use locklab_virtual_time::{ExitStatus, ProcessId};
 use std::time::Duration;
@@ -176,6 +176,10 @@ impl Driver<'_> {
     pub(super) fn worker_exited(&mut self, id: ProcessId, status: ExitStatus) {
         let Some((index, position)) = self.find(id) else { return };
         if self.history.workers[index].processes[position].is_stopping {
+            // A container ends with its first process.
+            if self.application.spec(index).supervisor.is_some() {
+                self.machines.world().kill(id);
+            }
             return;
         }
         let life = (self.history.workers[index].processes[position].started, self.now());
@@ -193,6 +197,14 @@ impl Driver<'_> {
                 None => ", and has printed nothing".to_owned(),
             };
             (worker.failures, worker.last_failure) = (worker.failures + 1, outcome.describe());
+            if self
+                .application
+                .spec(index)
+                .max_restarts
+                .is_some_and(|it| worker.failures > it.get())
+            {
+                (worker.is_abandoned, worker.restart_at) = (true, None);
+            }
         }
         self.record(Entry::Event(self.application.slot(index), text));
     }

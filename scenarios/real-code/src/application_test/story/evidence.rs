@@ -237,7 +237,8 @@ impl<'a> Runs<'a> {
     /// The first request of a worker after it has resumed or got a signal, even if that cannot be read.
     fn reactions(&self, picks: &mut Vec<Pick<'a>>) {
         let is_prompt = |it: &Step| {
-            it.role == Role::Fault && (it.text == "resumes" || it.text.contains("SIGTERM"))
+            it.role == Role::Fault
+                && (it.text == "resumes" || it.text.contains("SIG") && !it.text.contains("SIGKILL"))
         };
         for index in self.positions(0, is_prompt) {
             let is_reaction = |it: &Step| {
