@@ -3,10 +3,13 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
+mod containers;
 mod deployments;
 mod invariants;
 mod projects;
 mod rare_work;
+mod real_machine;
+mod secrets;
 mod servers;
 mod stories;
 
@@ -77,13 +80,25 @@ impl Project {
     /// Checks the exit code, and that the output has these phrases, wherever its lines break.
     #[track_caller]
     fn expect(&self, line: &str, code: i32, phrases: &[&str]) {
+        self.output(&mut self.command(line), code, phrases);
+    }
+
+    fn command(&self, line: &str) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_locklab"));
         command.args(line.split(' ').filter(|it| !it.is_empty())).current_dir(self.0.path());
-        let output = command.env("XDG_CACHE_HOME", self.0.path()).output().unwrap();
+        command.env("XDG_CACHE_HOME", self.0.path());
+        command
+    }
+
+    /// Like [`expect`](Self::expect), and returns the output.
+    #[track_caller]
+    fn output(&self, command: &mut Command, code: i32, phrases: &[&str]) -> String {
+        let output = command.output().unwrap();
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         assert_eq!(output.status.code(), Some(code), "{text}");
         let words = Vec::from_iter(text.split_whitespace()).join(" ");
         phrases.iter().for_each(|phrase| assert!(words.contains(phrase), "{phrase}\n{text}"));
+        text
     }
 
     #[track_caller]
