@@ -3,6 +3,8 @@
 
 # These would replace the flags in .cargo/config.toml, or make the tests rewrite their golden files.
 unset RUSTFLAGS RUSTDOCFLAGS LOCKLAB_REWRITE
+# A test fails instead of being skipped if a program that it needs is missing.
+export CI=true
 # A fresh clone gains nothing from incremental compilation.
 [ -d target/debug/incremental ] && [ -n "$(ls target/debug/incremental)" ] || export CARGO_INCREMENTAL=0
 

@@ -14,7 +14,8 @@ check() {
     [ -x "$toolchain/bin/cargo" ] ||
         micromamba create --quiet --yes --prefix "$toolchain" --override-channels --channel conda-forge \
             "rust=$1" ${2:+"rust-std-$2=$1"} > /dev/null
-    PATH=$toolchain/bin:$PATH CARGO_TARGET_DIR=target/platforms CARGO_TARGET_X86_64_UNKNOWN_LINUX_GNU_LINKER=cc \
+    # A type check links nothing, so the C code of dependencies needs no cross compiler.
+    TARGET_CC=true TARGET_AR=true PATH=$toolchain/bin:$PATH CARGO_TARGET_DIR=target/platforms CARGO_TARGET_X86_64_UNKNOWN_LINUX_GNU_LINKER=cc \
         cargo check --locked --quiet ${2:+--target "$2"}
     echo "Rust $1 ${2:+for $2 }accepts the workspace"
 }

@@ -4,8 +4,10 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 mod action;
+mod compose;
 mod containers;
 mod deployments;
+mod generated_builds;
 mod invariants;
 mod projects;
 mod rare_work;

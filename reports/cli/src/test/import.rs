@@ -2,13 +2,25 @@
 //! Procfile and its `.env`. Nothing of the project is run.
 
 mod build;
+mod canonical;
 mod compose;
 mod dockerfile;
 mod draft;
 mod files;
+mod heredocs;
+mod loader;
+mod mounts;
 mod procfile;
+mod references;
+mod schedule;
+mod scope;
 mod servers;
 mod services;
+mod shell;
+mod steps;
+mod tools;
+mod words;
+mod yaml;
 
 use super::reporter::command;
 use crate::error::CliError;
@@ -17,16 +29,27 @@ use draft::Draft;
 use locklab_formats::exit::Exit;
 use locklab_formats::terminal::many;
 use locklab_formats::visible::{visible, visible_path};
-use locklab_scenarios::real::application_test::APP_FILE;
+use locklab_scenarios::real::application_test::{APP_FILE, env_file};
 use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 /// In the order in which Compose prefers them.
 const COMPOSE_FILES: [&str; 4] =
-    ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
+    ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
+const OVERRIDE_FILES: [&str; 4] = [
+    "compose.override.yml",
+    "compose.override.yaml",
+    "docker-compose.override.yml",
+    "docker-compose.override.yaml",
+];
 
 const PROCFILE: &str = "Procfile";
+
+/// Whether a list that is separated by spaces has this word.
+fn has(list: &str, word: &str) -> bool {
+    list.split_whitespace().any(|it| it == word)
+}
 
 fn is_compose_file(path: &Path) -> bool {
     path.is_file() && path.extension().is_some_and(|it| it == "yml" || it == "yaml")
@@ -60,10 +83,33 @@ fn compose_files(argument: &Path) -> Vec<PathBuf> {
     near.into_iter().chain(below).filter(is_named_so).collect()
 }
 
+/// The files that `COMPOSE_FILE` names in the `.env` of a directory.
+fn selected_files(directory: &Path) -> Option<Vec<PathBuf>> {
+    let mut variables = draft::Variables::new();
+    // An error is reported when the project is read.
+    env_file::read(&directory.join(".env"), false, &|_| None, &mut variables).ok()?;
+    variables.retain(|_, value| !value.is_empty());
+    let separator = variables.get("COMPOSE_PATH_SEPARATOR").map_or(":", String::as_str);
+    Some(variables.get("COMPOSE_FILE")?.split(separator).map(|it| directory.join(it)).collect())
+}
+
+/// A Compose file, and the one that overrides it.
+fn with_override(file: &Path) -> Vec<PathBuf> {
+    let candidates = match COMPOSE_FILES.iter().any(|it| file.ends_with(it)) {
+        true => OVERRIDE_FILES.map(|it| file.with_file_name(it)).to_vec(),
+        false => ["override.yml", "override.yaml"].map(|it| file.with_extension(it)).to_vec(),
+    };
+    [file.to_owned()].into_iter().chain(candidates.into_iter().find(|it| it.is_file())).collect()
+}
+
 /// A file from which the project that an argument names can be described.
 pub(super) fn source(argument: &Path) -> Option<PathBuf> {
     let procfile = Some(argument.join(PROCFILE)).filter(|it| it.is_file());
-    compose_files(argument).into_iter().next().or(procfile)
+    selected_files(argument)
+        .unwrap_or_else(|| compose_files(argument))
+        .into_iter()
+        .next()
+        .or(procfile)
 }
 
 /// The directory of the project that an argument names.
@@ -77,6 +123,9 @@ fn read(file: &Path) -> Result<String, String> {
     let bytes = bytes.map_err(|why| format!("cannot read `{}`: {why}", file.display()))?;
     let text =
         String::from_utf8(bytes).map_err(|_| format!("`{}` is not UTF-8", file.display()))?;
+    if text.contains(['\0', references::MARK]) {
+        return Err(format!("`{}` is not text", file.display()));
+    }
     Ok(text.trim_start_matches('\u{feff}').to_owned())
 }
 
@@ -85,23 +134,34 @@ fn translate(argument: &Path) -> Result<Draft, String> {
         std::path::absolute(path).map(|it| files::normal(&it)).map_err(|why| why.to_string())
     };
     let mut draft = Draft::new(absolute(directory(argument))?);
-    match &compose_files(argument)[..] {
-        [] => {}
-        [file] => {
-            services::translate(&compose::Project::read(&absolute(file)?, &mut draft)?, &mut draft)?
+    let found = compose_files(argument);
+    let (files, start) = match (selected_files(argument), &found[..]) {
+        (Some(files), _) => (files, argument),
+        (None, []) => (Vec::new(), argument),
+        (None, [file]) => {
+            let selected = selected_files(directory(file)).filter(|_| file != argument);
+            (selected.unwrap_or_else(|| with_override(file)), directory(file))
         }
-        all => {
+        (None, all) => {
             let names = Vec::from_iter(all.iter().map(|it| it.display().to_string())).join(", ");
             return Err(format!(
                 "there are several Compose files: {names}\n  help: name one of them instead of the directory"
             ));
         }
+    };
+    if !files.is_empty() {
+        let files = files.iter().map(|it| absolute(it)).collect::<Result<Vec<_>, _>>()?;
+        let project = compose::Project::read(&files, &absolute(start)?, &mut draft)?;
+        services::translate(&project, &mut draft)?;
     }
     let procfile = draft.root.join(PROCFILE);
     if procfile.is_file() && draft.workers.is_empty() {
         procfile::translate(&procfile, &mut draft)?;
     } else if procfile.is_file() {
         draft.note("The Procfile is not used, because the Compose file has workers.");
+    }
+    for note in Vec::from_iter(draft.builds.iter().flat_map(build::Build::notes)) {
+        draft.note(note);
     }
     if draft.servers.is_empty() {
         draft.note(r#"No known server was found. Add one, as in `servers = ["redis"]`, or an `[[endpoint]]`."#);

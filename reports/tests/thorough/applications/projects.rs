@@ -1,12 +1,12 @@
 //! `locklab test DIR --new` on existing projects, and the settings that their `app.toml` needs.
 
+use super::generated_builds::calls;
 use super::{CHECK, Project, WORK};
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
-use std::process::Command;
 
 /// A project in `shop/` with these files, and no `app.toml`.
-fn project(files: &[(&str, &str)]) -> Project {
+pub(super) fn project(files: &[(&str, &str)]) -> Project {
     let project = Project(tempfile::tempdir().unwrap());
     for (name, text) in files {
         let file = project.0.path().join("shop").join(name);
@@ -16,14 +16,29 @@ fn project(files: &[(&str, &str)]) -> Project {
     project
 }
 
-fn add_invariant(project: &Project, check: &str) {
+pub(super) fn app(project: &Project) -> serde_json::Value {
+    toml::from_str(&project.read("shop/app.toml")).unwrap()
+}
+
+/// CI installs every program that a test needs, apart from the servers that only `.ci/extended` runs.
+pub(super) fn skip(why: &str) {
+    assert!(std::env::var_os("CI").is_none(), "CI must run this test, but {why}");
+    eprintln!("skipped, because {why}");
+}
+
+pub(super) fn add_invariant(project: &Project, check: &str) {
     let text = project.read("shop/app.toml");
     project.write("shop/app.toml", &format!("{text}[[invariant]]\nname = 'once'\n{check}\n"));
 }
 
 pub(super) fn is_installed(server: &str) -> bool {
     let why_not = locklab::scenarios::real::recipe(server).unwrap().why_not();
-    why_not.inspect(|why| eprintln!("skipped, because {server} is {why}")).is_none()
+    match &why_not {
+        Some(why) if ["redis", "postgres"].contains(&server) => skip(&format!("{server} is {why}")),
+        Some(why) => eprintln!("skipped, because {server} is {why}"),
+        None => {}
+    }
+    why_not.is_none()
 }
 
 const COMPOSE: &str = r#"
@@ -44,6 +59,7 @@ services:
     depends_on:
       fill: { condition: service_completed_successfully }
     secrets: [token]
+    read_only: true
   proxy:
     image: nginx:1.27
   debug:
@@ -85,7 +101,8 @@ fn a_compose_project_goes_from_new_to_a_finding() {
         "with 1 server and 1 worker",
         "proxy is left out",
         "debug is left out",
-        "`secrets` of worker is not translated",
+        "`read_only` of worker is not translated",
+        "`secrets.token` has no file or value",
         "that run `apt-get`, `touch`",
         "so backend.env.example is used",
         "fill runs once",
@@ -146,27 +163,16 @@ fn a_procfile_finds_its_servers_in_the_variables() {
         ),
     ]);
     project.expect("test shop --new", 0, &["from Procfile, with 1 server and 1 worker"]);
-    assert!(project.read("shop/app.toml").contains(r#"port = 6390, password = "a/b""#));
+    let password =
+        serde_json::json!({ "expand": "${QUEUE}", "env_file": [".env"], "part": "password" });
+    assert_eq!(
+        app(&project)["servers"][0],
+        serde_json::json!({ "config": "redis", "port": 6390, "password": password })
+    );
     add_invariant(&project, "command = 'redis-cli -u $QUEUE LLEN done | grep -qx 1'");
     if is_installed("redis") {
         project.test("--first --faults crash", 1, &["after a crash"]);
     }
-}
-
-/// Runs `build` with stand-ins for its tools, and returns their calls. `uv` exists once `pip` has installed it.
-fn build_calls(project: &Project) -> Vec<String> {
-    let tools = ["go", "npm", "python3", "apk", "rm"];
-    let tools = tools.map(|it| format!("{it}() {{ echo \"$PWD: {it} $*\"; }}\n")).concat();
-    let pip = r#"pip() { echo "$PWD: pip $*"; [ "$2" != uv ] || uv() { echo "$PWD: uv $*"; }; }"#;
-    let file: toml::Table = project.read("shop/app.toml").parse().unwrap();
-    let script = format!(
-        "{tools}{pip}\nmkdir() {{ /bin/mkdir \"$@\"; }}\nPATH=$PWD/bin\n{}",
-        file["build"].as_str().unwrap()
-    );
-    let directory = project.0.path().join("shop").canonicalize().unwrap();
-    let output = Command::new("sh").args(["-c", &script]).current_dir(&directory).output();
-    let calls = String::from_utf8(output.unwrap().stdout).unwrap();
-    calls.lines().map(|it| it.replace(directory.to_str().unwrap(), ".")).collect()
 }
 
 #[test]
@@ -185,7 +191,7 @@ fn a_build_keeps_only_the_package_managers_and_writes_only_to_the_project() {
         ("deploy/docker-compose.yml", compose),
         ("go/Dockerfile", go),
         ("node/Dockerfile", node),
-        ("node/package.json", "{}"),
+        ("node/package.json", r#"{ "scripts": { "build": "tsc" } }"#),
         ("python/Dockerfile", python),
         ("python/requirements.txt", ""),
     ]);
@@ -196,7 +202,7 @@ fn a_build_keeps_only_the_package_managers_and_writes_only_to_the_project() {
         Vec::from_iter(commands.map(|it| format!("{} {}", it["directory"], it["command"]))),
         [
             r#""go" ["../.locklab/go/bin/app", "work"]"#,
-            r#""node" "node dist/main.js""#,
+            r#"".locklab/node.src" "node dist/main.js""#,
             r#""python" ["uvicorn", "web:app"]"#
         ]
     );
@@ -204,13 +210,13 @@ fn a_build_keeps_only_the_package_managers_and_writes_only_to_the_project() {
     assert_eq!(file["worker"][2]["env"]["PYTHONPATH"].as_str(), Some("./lib"));
     assert_eq!(file["worker"][2]["path"][0].as_str(), Some(".locklab/python/bin"));
     assert_eq!(
-        build_calls(&project),
+        calls(&project),
         [
             "./go: go build -o ./.locklab/go/bin/app ./cmd",
-            "./node: npm install --no-save",
-            "./node: npm run build",
+            "./.locklab/node.src: npm install --include=dev",
+            "./.locklab/node.src: tsc",
             ".: python3 -m venv ./.locklab/python",
-            "./python: pip install -r requirements.txt",
+            "./python: pip install -r ./requirements.txt",
         ]
     );
 }
@@ -230,12 +236,12 @@ fn packages_that_a_script_would_install_come_from_the_nearest_list() {
     ]);
     project.expect("test shop --new", 0, &["packages of jobs/uv.lock", "of web/requirements.txt"]);
     assert_eq!(
-        build_calls(&project),
+        calls(&project),
         [
             ".: python3 -m venv ./.locklab/jobs",
             ".: pip install uv",
-            "./jobs/src: npm install --no-save",
-            "./jobs: uv sync --frozen --no-install-project",
+            "./.locklab/jobs.src/src: npm install --include=dev",
+            "./.locklab/jobs.src: uv sync --inexact --frozen --no-install-project",
             ".: python3 -m venv ./.locklab/web",
             "./web: pip install -r requirements.txt",
         ]
@@ -257,7 +263,7 @@ fn the_python_of_the_image_is_used_if_it_works() {
     }
     project.expect("test shop --new", 0, &["python3 unless this machine has python3.10."]);
     assert_eq!(
-        build_calls(&project),
+        calls(&project),
         [
             "python3.8 -m venv ./.locklab/a",
             ".: python3 -m venv ./.locklab/b",

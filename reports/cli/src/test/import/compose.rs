@@ -1,68 +1,57 @@
-//! Reads a Compose file, with its override file and the variables of `.env`.
+//! A Compose project, and the keys of its services.
 
 use super::dockerfile::Request;
-use super::draft::{Draft, Variables};
+use super::draft::{Draft, EnvFile, Variables};
 use super::files::normal;
-use locklab_scenarios::real::application_test::read_env_file;
-use serde_json::{Map, Value};
-use serde_saphyr::{Options, PropertySyntax};
+use super::loader::{self, Loader};
+use super::references::Origin;
+use super::scope::Scope;
+use super::{canonical, has, words};
+use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::rc::Rc;
-
-/// The keys that are translated, with the forms that each can have: text, a list or a map.
-const TRANSLATED: [(&str, &str); 20] = [
-    ("image", "t"),
-    ("build", "tm"),
-    ("command", "tl"),
-    ("entrypoint", "tl"),
-    ("working_dir", "t"),
-    ("environment", "lm"),
-    ("env_file", "tl"),
-    ("volumes", "l"),
-    ("depends_on", "lm"),
-    ("restart", "t"),
-    ("deploy", "m"),
-    ("scale", "t"),
-    ("stop_grace_period", "t"),
-    ("container_name", "t"),
-    ("hostname", "t"),
-    ("networks", "lm"),
-    ("links", "l"),
-    ("ports", "l"),
-    ("profiles", "l"),
-    ("extends", "tm"),
-];
 
 /// The keys that make no difference to what a program does here.
-const IRRELEVANT: &str = "expose healthcheck logging labels platform pull_policy tty stdin_open user init \
-                          mem_limit mem_reservation cpus shm_size ulimits security_opt cap_add cap_drop develop";
+const IRRELEVANT: &str = "expose healthcheck logging labels platform pull_policy tty stdin_open mem_limit \
+                          mem_reservation cpus shm_size ulimits security_opt cap_add cap_drop develop";
 
-/// A longer chain of `extends` is taken for a cycle.
-const MAX_EXTENDS: usize = 16;
+/// The keys inside translated ones that do make a difference, but are not translated.
+const UNSUPPORTED: &str = "build/additional_contexts build/secrets build/ssh deploy/restart_policy/delay deploy/restart_policy/window";
 
 pub(super) struct Project {
     pub(super) services: Vec<Service>,
-    /// The value of `COMPOSE_PROFILES` in `.env`.
-    profiles: String,
+    /// Every `env_file` refers to these variables, even that of an included project.
+    pub(super) scope: Scope,
 }
 
 pub(super) struct Service {
     pub(super) name: String,
-    /// The directory of the Compose file.
+    /// The directory of its project.
     directory: PathBuf,
-    /// Both `environment` and `depends_on` are maps.
+    /// In their [canonical] form.
     pub(super) keys: Value,
-    pub(super) env: Variables,
+    /// Its secrets and configs, by their paths in the container.
+    pub(super) secrets: BTreeMap<PathBuf, Secret>,
 }
 
-/// A string, a number or a Boolean.
+pub(super) enum Secret {
+    File(PathBuf),
+    Text(String),
+}
+
+pub(super) enum Volume {
+    Project(PathBuf),
+    Machine(String),
+    /// It has a name if several containers can share it.
+    Empty(Option<String>),
+}
+
 pub(super) fn text(value: &Value) -> Option<String> {
-    match value {
-        Value::String(text) => Some(text.clone()),
-        Value::Number(_) | Value::Bool(_) => Some(value.to_string()),
-        _ => None,
-    }
+    value.as_str().map(str::to_owned)
+}
+
+pub(super) fn boolean(value: &Value) -> Option<bool> {
+    value.as_str().map(|it| has("true yes y on", &it.to_lowercase()))
 }
 
 pub(super) fn list(value: &Value) -> &[Value] {
@@ -73,160 +62,111 @@ pub(super) fn list(value: &Value) -> &[Value] {
     }
 }
 
-/// Turns a list of `KEY=VALUE` and `KEY` into a map.
-fn as_map(value: &Value) -> Map<String, Value> {
-    let pair = |item: String| match item.split_once('=') {
-        Some((key, value)) => (key.to_owned(), value.into()),
-        None => (item, Value::Null),
-    };
-    value
-        .as_object()
-        .cloned()
-        .unwrap_or_else(|| list(value).iter().filter_map(text).map(pair).collect())
+pub(super) fn entries(value: &Value) -> impl Iterator<Item = (&String, &Value)> {
+    value.as_object().into_iter().flatten()
 }
 
-/// A key without a value has that of `.env`, if any.
-fn variables(value: &Value, dotenv: &Variables) -> Variables {
-    let pairs = as_map(value).into_iter();
-    pairs
-        .filter_map(|(key, it)| Some((key.clone(), text(&it).or(dotenv.get(&key).cloned())?)))
-        .collect()
+pub(super) fn variables(value: &Value) -> Variables {
+    entries(value).filter_map(|(key, it)| Some((key.clone(), text(it)?))).collect()
 }
 
-/// Merges as Compose does: maps by key, commands as a whole, and other lists by appending.
-fn merge(base: &mut Value, over: Value) {
-    match (base, over) {
-        (Value::Object(base), Value::Object(over)) => {
-            for (key, value) in over {
-                let is_command = key == "command" || key == "entrypoint";
-                let old = base.entry(key).or_insert(Value::Null);
-                if is_command { *old = value } else { merge(old, value) }
-            }
+/// The variables of a project, for a user who runs Compose in `start`.
+fn scope(
+    files: &[PathBuf],
+    start: &Path,
+    directory: &Path,
+    draft: &mut Draft,
+) -> Result<Scope, String> {
+    let source = files.iter().map(|it| super::read(it)).collect::<Result<String, _>>()?;
+    let dotenv = start.join(".env");
+    if source.contains('$') || source.contains("profiles:") || dotenv.is_file() {
+        draft.variables = draft.env_file(&dotenv);
+    }
+    let mut scope = Scope::new(start);
+    let own = Some(directory.join(".env")).filter(|it| *it != dotenv && it.is_file());
+    for file in [draft.variables.clone(), own] {
+        scope.add(file.as_slice(), draft)?;
+    }
+    let mut name = directory.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    for file in files {
+        for stated in loader::documents(file)?.iter().filter_map(|it| it.value["name"].as_str()) {
+            let stated = scope.interpolate(stated, draft);
+            let stated = stated.map_err(|why| format!("{}: `name`: {why}", file.display()))?;
+            name =
+                Some(draft.references.resolve(&stated)).filter(|it| !it.is_empty()).unwrap_or(name);
         }
-        (Value::Array(base), Value::Array(over)) => base.extend(over),
-        (base, over) => *base = over,
     }
+    name.retain(|it| it.is_ascii_alphanumeric() || "_-".contains(it));
+    let name = name.trim_start_matches(['_', '-']).to_lowercase();
+    scope.values.entry("COMPOSE_PROJECT_NAME".to_owned()).or_insert(name);
+    Ok(scope)
 }
 
-/// The services of one file.
-fn parse(file: &Path, dotenv: &Variables, draft: &mut Draft) -> Result<Map<String, Value>, String> {
-    let (source, shown) = (super::read(file)?, draft.shown(file));
-    let mut options = Options::default();
-    options.property_map = Some(Rc::new(dotenv.clone().into_iter().collect()));
-    options.property_syntax = PropertySyntax::DockerCompose;
-    (options.strict_booleans, options.with_snippet) = (true, false);
-    let whole: Value = serde_saphyr::from_str_with_options(&source, options)
-        .map_err(|why| format!("{}: {why}", file.display()))?;
-    note_variables(&source, dotenv, draft);
-    if !whole["include"].is_null() {
-        draft.note(format!("The files that {shown} includes are not read."));
-    }
-    let services = whole["services"].as_object().cloned();
-    let mut services =
-        services.ok_or(format!("{} has no `services`; is it a Compose file?", file.display()))?;
-    for (name, service) in &mut services {
-        let place = format!("{}: `services.{name}", file.display());
-        let keys = service.as_object_mut().ok_or(format!("{place}` must be a map"))?;
-        for (key, value) in keys.iter_mut().filter(|(_, value)| !value.is_null()) {
-            let form = if value.is_array() {
-                'l'
-            } else if value.is_object() {
-                'm'
-            } else {
-                't'
-            };
-            if let Some((_, forms)) =
-                TRANSLATED.iter().find(|it| it.0 == key && !it.1.contains(form))
-            {
-                let names = [('t', "text"), ('l', "a list"), ('m', "a map")];
-                let names =
-                    Vec::from_iter(names.iter().filter(|it| forms.contains(it.0)).map(|it| it.1));
-                return Err(format!("{place}.{key}` must be {}", names.join(" or ")));
+fn secrets(keys: &Value, whole: &Value, draft: &mut Draft) -> BTreeMap<PathBuf, Secret> {
+    let mut all = BTreeMap::new();
+    for section in ["secrets", "configs"] {
+        for entry in list(&keys[section]) {
+            let [name, target] =
+                ["source", "target"].map(|it| text(&entry[it]).unwrap_or_default());
+            let source = &whole[section][&name];
+            let file = text(&source["file"]).map(PathBuf::from);
+            if let Some(file) = file.as_ref().filter(|it| !it.exists()) {
+                draft
+                    .note(format!("{} does not exist. Create it for {target}.", draft.shown(file)));
             }
-            match &**key {
-                "environment" | "depends_on" | "networks" => *value = as_map(value).into(),
-                "env_file" => *value = list(value).into(),
-                "build" if form == 't' => *value = serde_json::json!({ "context": value }),
-                _ => {}
+            match file.map(Secret::File).or(text(&source["content"]).map(Secret::Text)) {
+                Some(secret) => _ = all.insert(target.into(), secret),
+                None => draft.note(format!(
+                    "`{section}.{name}` has no file or value in the project. Add {target} to `mounts`."
+                )),
             }
         }
     }
-    Ok(services)
-}
-
-/// Says which variables of a file have no value, and that the others were copied.
-fn note_variables(source: &str, dotenv: &Variables, draft: &mut Draft) {
-    let lines = source.lines().filter(|it| !it.trim_start().starts_with('#'));
-    for part in String::from_iter(lines.map(|it| it.replace("$$", "") + "\n")).split('$').skip(1) {
-        let inner = part.strip_prefix('{').unwrap_or(part);
-        let (name, rest) = inner
-            .split_at(inner.find(|it: char| !it.is_ascii_alphanumeric() && it != '_').unwrap_or(0));
-        if dotenv.contains_key(name) {
-            draft.note("Values from `.env` are copied into app.toml. Look for secrets before you commit it.");
-        } else if !name.is_empty() && (inner == part || rest.starts_with('}')) {
-            draft.note(format!("`.env` does not set {name}, so it is empty."));
-        }
-    }
+    all
 }
 
 impl Project {
-    pub(super) fn read(file: &Path, draft: &mut Draft) -> Result<Self, String> {
-        let directory = file.parent().unwrap_or(file);
-        let source = super::read(file)?;
-        let is_needed = source.contains('$')
-            || source.contains("profiles:")
-            || directory.join(".env").is_file();
-        let dotenv = is_needed.then(|| draft.env_file(&directory.join(".env"))).flatten();
-        let dotenv = dotenv.map(|it| read_env_file(&it)).transpose()?.unwrap_or_default();
-        let overrides = ["override.yaml", "override.yml"].map(|it| file.with_extension(it));
-        let mut all = Value::Null;
-        for file in
-            [file].into_iter().chain(overrides.iter().map(|it| &**it).find(|it| it.is_file()))
-        {
-            draft.sources.push(draft.shown(file));
-            merge(&mut all, parse(file, &dotenv, draft)?.into());
-        }
-        let (all, mut services) = (as_map(&all), Vec::new());
-        for name in all.keys() {
-            let keys = extended(name, &all, (directory, &dotenv), draft, MAX_EXTENDS)?;
-            let is_known = |key: &&String| {
-                key.starts_with("x-")
-                    || TRANSLATED
-                        .iter()
-                        .map(|it| it.0)
-                        .chain(IRRELEVANT.split(' '))
-                        .any(|it| it == *key)
+    /// Reads files of which each overrides those before it, as Compose does in the directory `start`.
+    pub(super) fn read(files: &[PathBuf], start: &Path, draft: &mut Draft) -> Result<Self, String> {
+        let directory = files.first().and_then(|it| it.parent()).unwrap_or(start);
+        draft.sources = files.iter().map(|it| draft.shown(it)).collect();
+        let scope = scope(files, start, directory, draft)?;
+        let mut loader = Loader::new(draft);
+        let whole = loader.load(files, (directory, &scope), 0)?;
+        let (mut homes, mut services) = (loader.homes, Vec::new());
+        for (name, keys) in entries(&whole["services"]) {
+            let is_known = |key: &&str| {
+                key.starts_with("x-") || canonical::forms(key).is_some() || has(IRRELEVANT, key)
             };
-            for key in as_map(&keys).keys().filter(|key| !is_known(key)) {
-                draft.note(format!("`{key}` of {name} is not translated."));
+            let inner =
+                UNSUPPORTED.split(' ').filter(|it| keys.pointer(&format!("/{it}")).is_some());
+            for key in entries(keys).map(|it| &**it.0).filter(|it| !is_known(it)).chain(inner) {
+                draft.note(format!("`{}` of {name} is not translated.", key.replace('/', ".")));
             }
-            let env = variables(&keys["environment"], &dotenv);
-            let mut keys = keys;
-            if keys["build"].is_object() {
-                keys["build"]["args"] =
-                    serde_json::json!(variables(&keys["build"]["args"], &dotenv));
-            }
-            services.push(Service {
-                name: name.clone(),
-                directory: directory.to_owned(),
-                keys,
-                env,
-            });
+            let directory = homes.remove(name).unwrap_or_default();
+            let secrets = secrets(keys, &whole, draft);
+            services.push(Service { name: name.clone(), directory, keys: keys.clone(), secrets });
         }
-        Ok(Self { services, profiles: dotenv.get("COMPOSE_PROFILES").cloned().unwrap_or_default() })
+        if services.is_empty() && !draft.root.join(super::PROCFILE).is_file() {
+            return Err(format!(
+                "{} has no `services`; is it a Compose file?",
+                draft.sources.join(" with ")
+            ));
+        }
+        Ok(Self { services, scope })
     }
 
     /// Whether a service has no profile, or one that is selected.
     pub(super) fn selects(&self, service: &Service) -> bool {
         let own = list(&service.keys["profiles"]);
-        let mut selected = self.profiles.split(',').map(str::trim);
+        let profiles = self.scope.values.get("COMPOSE_PROFILES").map_or("", String::as_str);
+        let mut selected = profiles.split(',').map(str::trim);
         own.is_empty() || selected.any(|name| name == "*" || own.iter().any(|it| it == name))
     }
 
     /// The host names of a service, its own first.
     pub(super) fn hosts(&self, service: &Service) -> Vec<String> {
-        let networks = as_map(&service.keys["networks"]);
-        let aliases = networks.values().flat_map(|it| list(&it["aliases"]));
+        let aliases = entries(&service.keys["networks"]).flat_map(|it| list(&it.1["aliases"]));
         let own =
             ["container_name", "hostname"].map(|key| &service.keys[key]).into_iter().chain(aliases);
         let links =
@@ -242,90 +182,106 @@ impl Project {
     }
 }
 
-/// A service, merged over the one that it `extends`.
-fn extended(
-    name: &str,
-    all: &Map<String, Value>,
-    (directory, dotenv): (&Path, &Variables),
-    draft: &mut Draft,
-    depth: usize,
-) -> Result<Value, String> {
-    let own = all.get(name).ok_or(format!("`extends` names the unknown service `{name}`"))?;
-    let Some(parent) = text(&own["extends"]).or(text(&own["extends"]["service"])) else {
-        return Ok(own.clone());
-    };
-    let depth = depth.checked_sub(1).ok_or(format!("the service `{name}` extends itself"))?;
-    let other = match text(&own["extends"]["file"]).map(|it| normal(&directory.join(it))) {
-        Some(file) if file.parent() == Some(directory) => Some(parse(&file, dotenv, draft)?),
-        Some(_) => {
-            draft.note(format!("{name} extends a file in another directory, which is not read."));
-            return Ok(own.clone());
-        }
-        None => None,
-    };
-    let mut merged =
-        extended(&parent, other.as_ref().unwrap_or(all), (directory, dotenv), draft, depth)?;
-    merge(&mut merged, own.clone());
-    Ok(merged)
-}
-
 impl Service {
     pub(super) fn text(&self, key: &str) -> Option<String> {
         text(&self.keys[key])
     }
 
-    fn path(&self, path: &str) -> PathBuf {
-        normal(&self.directory.join(path))
-    }
-
     /// Its `command` or `entrypoint`, if it sets that.
-    pub(super) fn words(&self, key: &str) -> Result<Option<Vec<String>>, String> {
-        match &self.keys[key] {
-            Value::Null => Ok(None),
-            Value::String(line) => shlex::split(line).map(Some).ok_or(format!(
-                "`{key}` of the service `{}` has a quote that is not closed",
-                self.name
-            )),
-            words => Ok(Some(list(words).iter().filter_map(text).collect())),
+    pub(super) fn words(
+        &self,
+        key: &str,
+        draft: &mut Draft,
+    ) -> Result<Option<Vec<String>>, String> {
+        let (name, references) = (&self.name, &draft.references);
+        let line = match &self.keys[key] {
+            Value::Null => return Ok(None),
+            Value::String(line) => line,
+            words => return Ok(Some(list(words).iter().filter_map(text).collect())),
+        };
+        let (plain, operator) = words::of_compose(&references.resolve(line))
+            .ok_or(format!("`{key}` of the service `{name}` has a quote that is not closed"))?;
+        let split = |line: &str| {
+            let (words, _) = words::of_compose(line)?;
+            words.iter().map(|it| references.resolve(it)).eq(plain.clone()).then_some(words)
+        };
+        // Compose interpolates first, so a value can be several words, or none. A reference cannot.
+        let mut copied = Vec::new();
+        let without_empty = references.replace(line, |_, it| it.is_empty().then(String::new));
+        let words = split(line).or_else(|| split(&without_empty)).or_else(|| {
+            split(&references.replace(&without_empty, |origin, value| {
+                let Origin::Variable(variable, _) = origin else { return None };
+                words::of_compose(value).is_none_or(|it| it.0 != [value]).then(|| {
+                    copied.push(variable.clone());
+                    value.to_owned()
+                })
+            }))
+        });
+        for variable in copied {
+            draft.note(format!(
+                "The value of {variable} is copied into app.toml, because `{key}` of {name} splits it into words. Check that it is no secret."
+            ));
         }
+        if let Some(operator) = operator {
+            draft.note(format!(
+                "`{key}` of {name} ends at `{operator}`, because Compose runs it without a shell."
+            ));
+        }
+        words.map(Some).ok_or(format!(
+            "a variable changes the quotes in `{key}` of the service `{name}`; write it as a list"
+        ))
     }
 
     pub(super) fn build(&self) -> Option<Request> {
         let build = Some(&self.keys["build"]).filter(|it| it.is_object())?;
-        let context = self.path(build["context"].as_str().unwrap_or("."));
+        let context = normal(&self.directory.join(build["context"].as_str().unwrap_or(".")));
         Some(Request {
             file: normal(&context.join(build["dockerfile"].as_str().unwrap_or("Dockerfile"))),
             context,
             inline: text(&build["dockerfile_inline"]),
             target: text(&build["target"]).filter(|it| !it.is_empty()),
-            arguments: variables(&build["args"], &BTreeMap::new()),
+            arguments: variables(&build["args"]),
         })
     }
 
-    /// Each of its files of variables, and whether it is required.
-    pub(super) fn env_files(&self) -> Vec<(PathBuf, bool)> {
-        let files = list(&self.keys["env_file"]).iter();
-        let file = |it: &Value| {
-            Some((self.path(it.as_str().or(it["path"].as_str())?), it["required"] != false))
-        };
-        files.filter_map(file).collect()
+    /// Its files of variables that exist.
+    pub(super) fn env_files(&self, draft: &mut Draft) -> Result<Vec<EnvFile>, String> {
+        let mut files = Vec::new();
+        for entry in list(&self.keys["env_file"]) {
+            let (path, format) =
+                (Path::new(entry["path"].as_str().unwrap_or_default()), &entry["format"]);
+            if !format.is_null() && format != "raw" {
+                return Err(format!(
+                    "`env_file` of `{}` has the unknown format {format}; write `raw` or none",
+                    self.name
+                ));
+            }
+            if boolean(&entry["required"]) != Some(false) || path.is_file() {
+                match draft.env_file(path) {
+                    Some(path) => files.push(EnvFile { path, is_raw: format == "raw" }),
+                    None => draft.note(format!(
+                        "{} does not exist, so its variables are missing.",
+                        draft.shown(path)
+                    )),
+                }
+            }
+        }
+        Ok(files)
     }
 
-    /// The source and the target of each volume that has a source. The source is a path if it is one
-    /// of the project, and otherwise its name.
-    pub(super) fn volumes(&self) -> Vec<(Result<PathBuf, String>, PathBuf)> {
+    /// Its volumes with their targets, the outer ones first.
+    pub(super) fn volumes(&self) -> Vec<(Volume, PathBuf)> {
         let volume = |volume: &Value| {
-            let mut parts = volume.as_str().unwrap_or_default().split(':');
-            let source = volume["source"].as_str().or(parts.next())?;
-            let target = volume["target"].as_str().or(parts.next())?;
-            let source = if source.starts_with('.') {
-                Ok(self.path(source))
-            } else {
-                Err(source.to_owned())
+            let source = match (volume["type"].as_str(), text(&volume["source"])) {
+                (Some("bind"), source) => Volume::Project(source?.into()),
+                (Some("machine"), source) => Volume::Machine(source?),
+                (_, name) => Volume::Empty(name),
             };
-            Some((source, normal(Path::new(target))))
+            Some((source, PathBuf::from(volume["target"].as_str()?)))
         };
-        list(&self.keys["volumes"]).iter().filter_map(volume).collect()
+        let mut all = Vec::from_iter(list(&self.keys["volumes"]).iter().filter_map(volume));
+        all.sort_by_key(|(_, target)| target.components().count());
+        all
     }
 
     /// The first port that it publishes, unless that is the same as in the container.
@@ -339,6 +295,6 @@ impl Service {
     }
 
     pub(super) fn dependencies(&self) -> impl Iterator<Item = (&String, &Value)> {
-        self.keys["depends_on"].as_object().into_iter().flatten()
+        entries(&self.keys["depends_on"])
     }
 }

@@ -1,15 +1,24 @@
 //! What a Dockerfile says about a service: its files, variables, working directory and command.
 
 use super::build::Build;
-use super::draft::{Variables, shell};
+use super::draft::{Draft, Variables, shell};
 use super::files::{Files, normal};
-use parse_dockerfile::{Command, Dockerfile, Flag, Instruction, Source, UnescapedString};
+use super::has;
+use super::steps::Shell;
+use super::words::{self, Dialect, quote};
+use parse_dockerfile::{
+    Command, Dockerfile, Flag, Instruction, JsonOrStringArray, RunInstruction, Source,
+    UnescapedString,
+};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 /// What a build usually creates as a directory. Anything else that does not exist yet is a file.
 const BUILT_DIRECTORIES: [&str; 7] =
     ["dist", "build", "out", "bin", "lib", "node_modules", "standalone"];
+
+/// Every base image has these.
+const DIRECTORIES: &str = "/tmp /opt /etc /srv /home /root /mnt /var /var/tmp /usr/src /usr/local";
 
 #[derive(Clone, Default)]
 pub(super) struct Image {
@@ -20,11 +29,41 @@ pub(super) struct Image {
     pub(super) workdir: PathBuf,
     pub(super) entrypoint: Vec<String>,
     pub(super) command: Vec<String>,
+    pub(super) user: Option<String>,
+    pub(super) stop_signal: Option<String>,
+    /// The values of `ARG`, and the words of `SHELL`.
+    arguments: Variables,
+    shell: Vec<String>,
 }
 
 impl Image {
     pub(super) fn published(name: &str) -> Self {
         Self { base: name.to_owned(), workdir: "/".into(), ..Self::default() }
+    }
+
+    /// What an instruction can refer to.
+    fn variables(&self) -> Variables {
+        let go = (self.product() == "golang").then(|| ("GOPATH".to_owned(), "/go".to_owned()));
+        go.into_iter().chain(self.arguments.clone()).chain(self.env.clone()).collect()
+    }
+
+    fn words(&self, command: &Command<'_>) -> Vec<String> {
+        match command {
+            Command::Exec(words) => words.value.iter().map(|it| it.value.to_string()).collect(),
+            Command::Shell(line) => {
+                // A line that continues may be followed by comments.
+                let lines = line.value.lines().filter(|it| !it.trim_start().starts_with('#'));
+                let line = String::from_iter(
+                    lines.map(|it| it.trim_end().strip_suffix('\\').unwrap_or(it)),
+                );
+                if self.shell.is_empty() {
+                    shell(&line)
+                } else {
+                    [&self.shell[..], &[line]].concat()
+                }
+            }
+            _ => Vec::new(),
+        }
     }
 
     /// The name of its base, without the publisher and the tag.
@@ -55,20 +94,33 @@ struct Reader<'a, 'text> {
     dockerfile: &'a Dockerfile<'text>,
     request: &'a Request,
     build: &'a mut Build,
+    draft: &'a mut Draft,
     globals: Variables,
     /// The stages that have been read, by position.
     images: BTreeMap<usize, Image>,
 }
 
 /// Reads the target stage and those that it uses, and adds their commands to `build`.
-pub(super) fn read(request: &Request, build: &mut Build) -> Result<Image, String> {
+pub(super) fn read(
+    request: &Request,
+    build: &mut Build,
+    draft: &mut Draft,
+) -> Result<Image, String> {
     let text = request.inline.clone().map_or_else(|| super::read(&request.file), Ok)?;
+    let text = super::heredocs::without_inputs(&text);
     let shown = request.file.display();
     let dockerfile = parse_dockerfile::parse(&text).map_err(|why| format!("{shown}: {why}"))?;
+    if dockerfile.parser_directives.escape.as_ref().is_some_and(|it| it.value.value != '\\') {
+        draft.note(format!(
+            "The `escape` directive of {} is not supported. Check its commands and variables.",
+            draft.shown(&request.file)
+        ));
+    }
     let (globals, images) = Default::default();
-    let mut reader = Reader { dockerfile: &dockerfile, request, build, globals, images };
+    let mut reader = Reader { dockerfile: &dockerfile, request, build, draft, globals, images };
     for argument in dockerfile.global_args() {
-        reader.globals.extend(reader.arguments(&argument.arguments.value, &reader.globals));
+        let declared = reader.arguments(&argument.arguments.value, &reader.globals.clone());
+        reader.globals.extend(declared);
     }
     let count = dockerfile.stages().len();
     let position = match &request.target {
@@ -80,42 +132,6 @@ pub(super) fn read(request: &Request, build: &mut Build) -> Result<Image, String
     Ok(reader.stage(position))
 }
 
-/// Replaces `$NAME`, `${NAME}` and `${NAME:-DEFAULT}`. Unknown names stay as they are.
-pub(super) fn expand(text: &str, variables: &Variables) -> String {
-    let mut parts = text.split('$');
-    let mut expanded = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let end =
-            part.find(|it: char| !it.is_ascii_alphanumeric() && it != '_').unwrap_or(part.len());
-        let braced = part.strip_prefix('{').and_then(|it| it.split_once('}'));
-        let (name, rest) = braced.unwrap_or(part.split_at(end));
-        let (name, default) =
-            name.split_once(":-").map_or((name, None), |(name, it)| (name, Some(it)));
-        let value = variables
-            .get(name)
-            .map(String::as_str)
-            .filter(|it| !it.is_empty() || default.is_none());
-        expanded +=
-            &value.or(default).map_or_else(|| format!("${part}"), |it| format!("{it}{rest}"));
-    }
-    expanded
-}
-
-fn words(command: &Command<'_>) -> Vec<String> {
-    match command {
-        Command::Exec(words) => words.value.iter().map(|it| it.value.to_string()).collect(),
-        Command::Shell(line) => {
-            // A line that continues may be followed by comments.
-            let lines = line.value.lines().map(str::trim).filter(|it| !it.starts_with('#'));
-            shell(
-                &Vec::from_iter(lines.map(|it| it.strip_suffix('\\').unwrap_or(it).trim()))
-                    .join(" "),
-            )
-        }
-        _ => Vec::new(),
-    }
-}
-
 impl Reader<'_, '_> {
     /// The position of a stage before `end`, by its name or number.
     fn position(&self, name: &str, end: usize) -> Option<usize> {
@@ -124,15 +140,64 @@ impl Reader<'_, '_> {
         named.or(name.parse().ok().filter(|it| *it < end))
     }
 
-    fn arguments(&self, text: &str, known: &Variables) -> Variables {
-        let declared = shlex::split(text).unwrap_or_default().into_iter().map(|word| {
+    /// The result of an expansion, or else nothing and a note.
+    fn checked<T: Default>(&mut self, text: &str, expanded: Option<T>) -> T {
+        expanded.unwrap_or_else(|| {
+            let file = self.draft.shown(&self.request.file);
+            self.draft
+                .note(format!("`{text}` in {file} is left out, because Locklab cannot expand it."));
+            T::default()
+        })
+    }
+
+    /// A name or a path.
+    fn expand(&mut self, text: &str, known: &Variables) -> String {
+        let text = self.checked(text, words::expand(text, known, Dialect::Dockerfile));
+        self.draft.references.resolve(&text)
+    }
+
+    fn arguments(&mut self, text: &str, known: &Variables) -> Variables {
+        let words = self.checked(text, words::split(text, known, Dialect::Dockerfile));
+        let declared = words.iter().map(|word| {
             let (name, default) =
-                word.split_once('=').map_or((&*word, None), |(name, it)| (name, Some(it)));
-            let value =
-                self.request.arguments.get(name).cloned().or(default.map(|it| expand(it, known)));
-            (name.to_owned(), value.or(self.globals.get(name).cloned()).unwrap_or_default())
+                word.split_once('=').map_or((&**word, None), |it| (it.0, Some(it.1)));
+            let value = self.request.arguments.get(name).map(String::as_str).or(default);
+            let value = value.or(self.globals.get(name).or(known.get(name)).map(String::as_str));
+            let value = value.filter(|it| !self.draft.references.resolve(it).is_empty());
+            (name.to_owned(), value.unwrap_or_default().to_owned())
         });
         declared.collect()
+    }
+
+    /// The variables of `ENV A=1 B=2`, or of `ENV A 1`.
+    fn assignments(&mut self, text: &str, known: &Variables) -> Variables {
+        let words = match text.split_once(char::is_whitespace).filter(|it| !it.0.contains('=')) {
+            Some((name, value)) => words::expand(value.trim(), known, Dialect::Dockerfile)
+                .map(|value| vec![format!("{name}={value}")]),
+            None => words::split(text, known, Dialect::Dockerfile),
+        };
+        let words = self.checked(text, words);
+        let pairs = words.iter().filter_map(|it| it.split_once('='));
+        pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+    }
+
+    fn run(&mut self, image: &mut Image, run: &RunInstruction<'_>) {
+        let is_shell =
+            |it: &str| has("sh bash ash dash", it.rsplit(['/', ' ']).next().unwrap_or(it));
+        let script = match (&image.words(&run.arguments)[..], &run.here_docs[..]) {
+            ([.., reader], [document, ..]) => {
+                let named = document.value.lines().next().and_then(|it| it.strip_prefix("#!"));
+                let reader = Some(reader.trim()).filter(|it| !it.is_empty()).or(named);
+                if let Some(reader) = reader.filter(|it| !is_shell(it) || it.contains('>')) {
+                    return self.build.leave_out(&format!("{reader} <<EOF"), true);
+                }
+                document.value.replace("\\\n", "")
+            }
+            ([shell, .., flag, line], _) if is_shell(shell) && flag.ends_with('c') => line.clone(),
+            (words, _) => Vec::from_iter(words.iter().map(|it| quote(it))).join(" "),
+        };
+        let variables = image.variables();
+        Shell::new(self.build, &mut image.files, &image.workdir, variables).run(&script);
     }
 
     fn stage(&mut self, position: usize) -> Image {
@@ -140,22 +205,40 @@ impl Reader<'_, '_> {
         let Some(stage) = dockerfile.stages().nth(position).filter(|_| known.is_none()) else {
             return known.cloned().unwrap_or_default();
         };
-        let base = expand(&stage.from.image.value, &self.globals);
+        let base = self.expand(&stage.from.image.value, &self.globals.clone());
         let parent = self.position(&base, position);
         let mut image = parent.map_or_else(|| Image::published(&base), |it| self.stage(it));
-        let (mut variables, mut has_command) = (image.env.clone(), false);
+        let mut has_command = false;
         for instruction in stage.instructions {
+            let variables = image.variables();
             match instruction {
                 Instruction::Arg(it) => {
-                    variables.extend(self.arguments(&it.arguments.value, &variables))
+                    image.arguments.extend(self.arguments(&it.arguments.value, &variables))
                 }
                 Instruction::Env(it) => {
-                    image.env.extend(assignments(&it.arguments.value, &variables));
-                    variables.extend(image.env.clone());
+                    image.env.extend(self.assignments(&it.arguments.value, &variables))
                 }
                 Instruction::Workdir(it) => {
-                    let directory = expand(it.arguments.value.trim_matches('"'), &variables);
+                    let directory = self.expand(&it.arguments.value, &variables);
                     image.workdir = normal(&image.workdir.join(directory));
+                    image.files.made.push(image.workdir.clone());
+                }
+                Instruction::Volume(it) => {
+                    let paths = match &it.arguments {
+                        JsonOrStringArray::Json(paths) => &paths.value,
+                        JsonOrStringArray::String(paths) => paths,
+                    };
+                    let paths = paths.iter().map(|it| self.expand(&it.value, &variables));
+                    image.files.made.extend(paths.map(|it| normal(Path::new(&it))));
+                }
+                Instruction::User(it) => {
+                    image.user = Some(self.expand(&it.arguments.value, &variables))
+                }
+                Instruction::Stopsignal(it) => {
+                    image.stop_signal = Some(self.expand(&it.arguments.value, &variables))
+                }
+                Instruction::Shell(it) => {
+                    image.shell = it.arguments.iter().map(|it| it.value.to_string()).collect()
                 }
                 Instruction::Copy(it) => {
                     self.copy(&mut image, (&it.options, &it.src, &it.dest), &variables, position)
@@ -163,20 +246,12 @@ impl Reader<'_, '_> {
                 Instruction::Add(it) => {
                     self.copy(&mut image, (&it.options, &it.src, &it.dest), &variables, position)
                 }
-                Instruction::Run(it) => {
-                    let line = match (&words(&it.arguments)[..], &it.here_docs[..]) {
-                        (_, [script, ..]) => script.value.replace("\\\n", " "),
-                        ([.., flag, line], _) if flag == "-c" => line.clone(),
-                        (words, _) => {
-                            Vec::from_iter(words.iter().map(|it| super::build::quote(it))).join(" ")
-                        }
-                    };
-                    let place = (&*image.workdir, &*self.request.context);
-                    self.build.add_line(&expand(&line, &variables), &mut image.files, place);
+                Instruction::Run(it) => self.run(&mut image, it),
+                Instruction::Cmd(it) => {
+                    (image.command, has_command) = (image.words(&it.arguments), true)
                 }
-                Instruction::Cmd(it) => (image.command, has_command) = (words(&it.arguments), true),
                 Instruction::Entrypoint(it) => {
-                    image.entrypoint = words(&it.arguments);
+                    image.entrypoint = image.words(&it.arguments);
                     image.command.retain(|_| has_command);
                 }
                 _ => {}
@@ -195,18 +270,27 @@ impl Reader<'_, '_> {
     ) {
         let from =
             options.iter().find(|it| it.name.value == "from").and_then(|it| it.value.as_ref());
-        let from = match from.map(|it| self.position(&expand(&it.value, variables), position)) {
+        let from = from.map(|it| self.expand(&it.value, variables));
+        let from = match from.map(|it| self.position(&it, position)) {
             Some(Some(stage)) => Some(self.stage(stage).files),
             Some(None) => return,
             None => None,
         };
-        let written = expand(&destination.value, variables);
+        let written = self.expand(&destination.value, variables);
         let destination = normal(&image.workdir.join(&written));
-        let is_into =
-            written.ends_with('/') || destination == image.workdir || destination.ends_with("bin");
+        let is_into = written.ends_with('/')
+            || destination == image.workdir
+            || destination.ends_with("bin")
+            || has(DIRECTORIES, &written)
+            || image.files.made.contains(&destination);
         for source in sources {
-            let Source::Path(source) = source else { continue };
-            let source = expand(&source.value, variables);
+            let Source::Path(source) = source else {
+                self.draft.note(format!(
+                    "{written} is missing, because a here-document creates it. Add it to `mounts`."
+                ));
+                continue;
+            };
+            let source = self.expand(&source.value, variables);
             let inside = normal(Path::new(&source));
             let outside = match &from {
                 Some(files) => files.find(&inside).or_else(|| files.directory(&inside)),
@@ -237,18 +321,4 @@ impl Reader<'_, '_> {
             }
         }
     }
-}
-
-/// The variables of `ENV A=1 B=2`, or of `ENV A 1`.
-fn assignments(text: &str, known: &Variables) -> Variables {
-    let words = shlex::split(text).unwrap_or_default();
-    let pairs = match &words[..] {
-        [name, value @ ..] if !name.contains('=') => vec![(name.clone(), value.join(" "))],
-        _ => words
-            .iter()
-            .filter_map(|it| it.split_once('='))
-            .map(|(a, b)| (a.to_owned(), b.to_owned()))
-            .collect(),
-    };
-    pairs.into_iter().map(|(name, value)| (name, expand(&value, known))).collect()
 }

@@ -2,6 +2,7 @@
 
 use super::build::Build;
 use super::files::relative;
+use super::references::References;
 use locklab_formats::visible::visible;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -21,6 +22,16 @@ const INVARIANT: &str = r#"
 # command = "./check.sh"
 "#;
 
+const USUAL_PORTS: [(&str, i64); 7] = [
+    ("redis valkey", 6379),
+    ("postgres", 5432),
+    ("mysql mariadb", 3306),
+    ("rabbitmq", 5672),
+    ("mongodb", 27017),
+    ("nats", 4222),
+    ("memcached", 11211),
+];
+
 pub(super) type Variables = BTreeMap<String, String>;
 
 /// Keys and values, in the order in which they are written.
@@ -32,6 +43,9 @@ pub(super) struct Draft {
     pub(super) root: PathBuf,
     /// The names of the files that it comes from.
     pub(super) sources: Vec<String>,
+    /// The project's `.env`.
+    pub(super) variables: Option<PathBuf>,
+    pub(super) references: References,
     pub(super) servers: Vec<Server>,
     pub(super) builds: Vec<Build>,
     pub(super) setup: Vec<Program>,
@@ -55,9 +69,17 @@ pub(super) struct Program {
     pub(super) command: Vec<String>,
     pub(super) directory: PathBuf,
     pub(super) path: Vec<PathBuf>,
-    pub(super) env_files: Vec<PathBuf>,
+    pub(super) env_files: Vec<EnvFile>,
+    pub(super) mounts: BTreeMap<PathBuf, Value>,
+    pub(super) user: Option<String>,
     pub(super) env: Variables,
     pub(super) keys: Keys,
+}
+
+#[derive(Clone, PartialEq)]
+pub(super) struct EnvFile {
+    pub(super) path: PathBuf,
+    pub(super) is_raw: bool,
 }
 
 pub(super) fn shell(line: &str) -> Vec<String> {
@@ -70,7 +92,7 @@ impl Draft {
     }
 
     pub(super) fn note(&mut self, note: impl Into<String>) {
-        let note = note.into();
+        let note = self.references.shown(&note.into());
         if !self.notes.contains(&note) {
             self.notes.push(note);
         }
@@ -86,15 +108,38 @@ impl Draft {
         if file.is_file() {
             return Some(file.to_owned());
         }
-        let examples =
-            ["example", "sample", "template", "dist"].map(|it| file.with_added_extension(it));
-        let example = examples.into_iter().find(|it| it.is_file())?;
+        let name = file.file_name()?.to_str()?;
+        let (stem, bare) = (name.trim_end_matches(".env"), name.trim_start_matches('.'));
+        let examples = ["example", "sample", "template", "dist"].into_iter().flat_map(|it| {
+            [
+                format!("{name}.{it}"),
+                format!("{name}-{it}"),
+                format!("{name}_{it}"),
+                format!("{stem}.{it}.env"),
+                format!("{it}.{bare}"),
+                format!("{bare}.{it}"),
+            ]
+        });
+        let example = examples.map(|it| file.with_file_name(it)).find(|it| it.is_file())?;
         self.note(format!(
             "{} does not exist, so {} is used.",
             self.shown(file),
             self.shown(&example)
         ));
         Some(example)
+    }
+
+    /// The entries of an `env_file`.
+    pub(super) fn env_files(&self, files: &[EnvFile]) -> Vec<Value> {
+        let entry = |file: &EnvFile| match self.shown(&file.path) {
+            path if file.is_raw => BTreeMap::from([("path", &*path), ("format", "raw")]).into(),
+            path => path.into(),
+        };
+        files.iter().map(entry).collect()
+    }
+
+    fn line(&self, key: &str, value: &Value) -> String {
+        format!("{key} = {}\n", self.references.written(value))
     }
 
     /// What all programs have in common. It is written once, so that the checks get it too.
@@ -105,8 +150,20 @@ impl Draft {
         if self.workers.iter().all(|it| it.path == first.path) {
             shared.path.clone_from(&first.path);
         }
-        // A program's own `env_file` would take precedence over a shared `env`.
-        if all().all(|it| it.env_files == first.env_files) {
+        if all().all(|it| it.mounts == first.mounts) {
+            shared.mounts.clone_from(&first.mounts);
+        }
+        // A program's own `env_file` would take precedence over a shared `env`, and a shared file
+        // cannot refer to a program's own variables.
+        let refers = |it: &Program| {
+            let text = String::from_iter(it.env_files.iter().flat_map(|it| super::read(&it.path)));
+            let mut own =
+                it.env.iter().filter(|own| all().any(|it| it.env.get(own.0) != Some(own.1)));
+            own.any(|(key, _)| {
+                text.contains(&format!("${key}")) || text.contains(&format!("${{{key}"))
+            })
+        };
+        if all().all(|it| it.env_files == first.env_files && !refers(it)) {
             shared.env_files.clone_from(&first.env_files);
             shared.env.clone_from(&first.env);
             shared.env.retain(|key, value| all().all(|it| it.env.get(key) == Some(value)));
@@ -118,21 +175,25 @@ impl Draft {
     fn context(&self, program: &Program, shared: &Program) -> String {
         let mut text = String::new();
         if program.directory != self.root {
-            text += &line("directory", &self.shown(&program.directory).into());
+            text += &self.line("directory", &self.shown(&program.directory).into());
         }
-        for (key, own, shared) in [
-            ("path", &program.path, &shared.path),
-            ("env_file", &program.env_files, &shared.env_files),
-        ] {
-            if own != shared && !own.is_empty() {
-                text += &line(key, &Vec::from_iter(own.iter().map(|it| self.shown(it))).into());
-            }
+        text.extend(program.user.as_deref().map(|it| self.line("user", &it.into())));
+        if program.path != shared.path && !program.path.is_empty() {
+            text += &self
+                .line("path", &Vec::from_iter(program.path.iter().map(|it| self.shown(it))).into());
+        }
+        if program.env_files != shared.env_files {
+            text += &self.line("env_file", &self.env_files(&program.env_files).into());
+        }
+        for (inside, source) in program.mounts.iter().filter(|_| shared.mounts.is_empty()) {
+            text += &self
+                .line(&format!("mounts.{}", serde_json::json!(inside.to_string_lossy())), source);
         }
         for (key, value) in program.env.iter().filter(|(key, _)| !shared.env.contains_key(*key)) {
             let is_bare =
                 !key.is_empty() && key.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
             let key = if is_bare { key.clone() } else { serde_json::json!(key).to_string() };
-            text += &line(&format!("env.{key}"), &value.as_str().into());
+            text += &self.line(&format!("env.{key}"), &value.as_str().into());
         }
         text
     }
@@ -141,11 +202,17 @@ impl Draft {
         let mut text = format!("# Translated from {}.\n", visible(&self.sources.join(" and ")));
         text.extend(self.notes.iter().map(|note| format!("# - {}\n", visible(note))));
         text += "\nservers = [\n";
-        text.extend(self.servers.iter().map(|server| format!("  {},\n", server.render())));
+        text.extend(
+            self.servers.iter().map(|server| format!("  {},\n", server.render(&self.references))),
+        );
         text += "]\n";
         if let Some(script) = super::build::script(&self.builds, &self.root) {
-            text += &line("build", &script.into());
+            text += "# `build` runs on this machine, outside the simulation. Review it before the first test.\n";
+            text += &self.line("build", &self.references.shown(&script).into());
+            text += "build_env = []\n";
         }
+        let variables = self.variables.as_ref().map(|it| self.shown(it).into());
+        text += &self.line("variables", &variables.unwrap_or(Value::Array(Vec::new())));
         let shared = self.shared();
         if !self.workers.is_empty() {
             text += &self.context(&shared, &Program::default());
@@ -157,25 +224,34 @@ impl Draft {
                 words => words.to_vec().into(),
             };
             text += &format!("\n[[{table}]]\n");
-            text += &(line("name", &program.name.as_str().into()) + &line("command", &command));
-            text.extend(program.keys.iter().map(|(key, value)| line(key, value)));
+            text += &(self.line("name", &program.name.as_str().into())
+                + &self.line("command", &command));
+            text.extend(program.keys.iter().map(|(key, value)| self.line(key, value)));
             text += &self.context(program, &shared);
         }
         text + INVARIANT
     }
 }
 
-fn line(key: &str, value: &Value) -> String {
-    format!("{key} = {value}\n")
-}
-
 impl Server {
-    fn render(&self) -> String {
+    pub(super) fn text(&self, key: &str) -> Option<&str> {
+        self.keys.iter().find(|it| it.0 == key)?.1.as_str()
+    }
+
+    pub(super) fn port(&self) -> Option<i64> {
+        let stated = self.keys.iter().find(|it| it.0 == "port").and_then(|it| it.1.as_integer());
+        stated.or(USUAL_PORTS.iter().find(|it| super::has(it.0, &self.config)).map(|it| it.1))
+    }
+
+    fn render(&self, references: &References) -> String {
         let config = Value::from(&*self.config);
         let hosts = Vec::from_iter(self.hosts.iter().filter(|it| **it != self.config).cloned());
         let hosts = (!hosts.is_empty()).then(|| ("hosts", hosts.into()));
         let keys = String::from_iter(
-            hosts.iter().chain(&self.keys).map(|(key, it)| format!(", {key} = {it}")),
+            hosts
+                .iter()
+                .chain(&self.keys)
+                .map(|(key, it)| format!(", {key} = {}", references.written(it))),
         );
         if keys.is_empty() { config.to_string() } else { format!("{{ config = {config}{keys} }}") }
     }

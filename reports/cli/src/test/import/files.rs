@@ -1,5 +1,6 @@
 //! Which file of the checkout each path in a container stands for.
 
+use super::build::Build;
 use std::path::{Component, Path, PathBuf};
 
 const PROGRAM_DIRECTORIES: [&str; 4] = ["/usr/local/bin", "/usr/bin", "/bin", "/go/bin"];
@@ -7,7 +8,9 @@ const PROGRAM_DIRECTORIES: [&str; 4] = ["/usr/local/bin", "/usr/bin", "/bin", "/
 /// Pairs of a path in the container and one in the checkout, the latest last.
 #[derive(Clone, Default)]
 pub(super) struct Files {
-    copied: Vec<(PathBuf, PathBuf)>,
+    pub(super) copied: Vec<(PathBuf, PathBuf)>,
+    /// The directories that the image creates.
+    pub(super) made: Vec<PathBuf>,
     /// Directories that correspond because a file has the same name in both.
     implied: Vec<(PathBuf, PathBuf)>,
 }
@@ -94,6 +97,8 @@ pub(super) struct Place<'a> {
     pub(super) files: &'a Files,
     pub(super) inside: &'a Path,
     pub(super) outside: PathBuf,
+    /// The build whose results a worker uses.
+    pub(super) build: Option<&'a Build>,
 }
 
 impl Place<'_> {
@@ -110,7 +115,8 @@ impl Place<'_> {
         });
         match found.or((is_absolute && path == self.inside).then(|| self.outside.clone())) {
             Some(found) => {
-                let way = relative(&self.outside, &found);
+                let moved = |path: &Path| self.build.map_or(path.to_owned(), |it| it.moved(path));
+                let way = relative(&moved(&self.outside), &moved(&found));
                 let start = if way.contains('/') || way == "." { "" } else { "./" };
                 format!("{start}{way}{}", if word.ends_with('/') { "/" } else { "" })
             }
@@ -124,7 +130,18 @@ impl Place<'_> {
         let is_usual =
             directory.is_empty() && word == name || PROGRAM_DIRECTORIES.contains(&directory);
         let mut installed = PROGRAM_DIRECTORIES.iter().map(|it| Path::new(it).join(name));
-        match installed.find(|it| is_usual && self.files.find(it).is_some()) {
+        // A directory of scripts that is copied there does not replace the image's own programs.
+        let is_own = |path: &PathBuf| {
+            self.files.copied.iter().any(|it| it.0 == *path)
+                || self.files.find(path).is_some_and(|it| {
+                    let is_built = self.build.is_some_and(|build| {
+                        it.starts_with(&build.prefix)
+                            || build.moved(&it) != it && !it.parent().is_some_and(Path::exists)
+                    });
+                    it.exists() || is_built && !super::has("sh bash env", name)
+                })
+        };
+        match installed.find(|it| is_usual && is_own(it)) {
             Some(path) => self.word(&path.to_string_lossy()),
             None if is_usual || directory.ends_with("venv/bin") => name.to_owned(),
             None => self.word(word),

@@ -1,14 +1,12 @@
 //! Turns a Procfile into workers, and finds their servers in `.env` or among their dependencies.
 
-use super::build::Build;
-use super::draft::{Draft, Program, Server, Variables, shell};
+use super::build::{Build, MANIFESTS};
+use super::draft::{Draft, EnvFile, Program, Server, Variables, shell};
+use super::references::Origin;
 use super::servers;
-use locklab_scenarios::real::application_test::read_env_file;
+use locklab_scenarios::real::application_test::env_file;
 use locklab_scenarios::real::server_name;
 use std::path::Path;
-
-const MANIFESTS: [&str; 5] =
-    ["requirements.txt", "pyproject.toml", "package.json", "Gemfile", "go.mod"];
 
 /// Words in a manifest that name a client of a server.
 const CLIENTS: [(&str, &[&str]); 2] = [
@@ -22,12 +20,15 @@ const PORT: &str = "5000";
 pub(super) fn translate(file: &Path, draft: &mut Draft) -> Result<(), String> {
     draft.sources.push(draft.shown(file));
     let dotenv = draft.env_file(&draft.root.join(".env"));
-    let variables = dotenv.as_deref().map(read_env_file).transpose()?.unwrap_or_default();
-    let mut build = Build::new(&draft.root, "app");
+    let mut variables = Variables::new();
+    dotenv.iter().try_for_each(|it| env_file::read(it, false, &|_| None, &mut variables))?;
+    let env_files = Vec::from_iter(dotenv.map(|path| EnvFile { path, is_raw: false }));
+    let mut build = Build::new(&draft.root, "app", &draft.root, "the project".to_owned());
     build.add_manifests(&draft.root);
+    let directory = build.moved(&draft.root);
     let mut path = Vec::from_iter(build.path());
     path.extend(
-        draft.root.join("package.json").is_file().then(|| draft.root.join("node_modules/.bin")),
+        draft.root.join("package.json").is_file().then(|| directory.join("node_modules/.bin")),
     );
     let mut started = Vec::new();
     for (number, line) in (1..).zip(super::read(file)?.lines().map(str::trim)) {
@@ -54,42 +55,85 @@ pub(super) fn translate(file: &Path, draft: &mut Draft) -> Result<(), String> {
         let program = Program {
             name: name.to_owned(),
             command: shell(command.trim()),
-            directory: draft.root.clone(),
+            directory: directory.clone(),
             path: path.clone(),
-            env_files: Vec::from_iter(dotenv.clone()),
+            env_files: env_files.clone(),
             env: Variables::from_iter(has_port.then(|| ("PORT".to_owned(), PORT.to_owned()))),
-            keys: Vec::new(),
+            ..Program::default()
         };
         if name == "release" { draft.setup.push(program) } else { draft.workers.push(program) }
     }
     draft.builds.push(build);
-    add_servers(&variables, started, draft);
+    add_servers(&variables, &env_files, started, draft);
     Ok(())
 }
 
-fn add_servers(variables: &Variables, mut named: Vec<String>, draft: &mut Draft) {
+/// Adds the server of the URL in the variable `key`, unless an earlier one has its address.
+fn add_server(key: &str, mut server: Server, draft: &mut Draft) {
+    let mut alike = draft.servers.iter().filter(|it| it.config == server.config);
+    let is_second = alike.clone().next().is_some();
+    let is_same = |it: &&Server| {
+        it.port() == server.port() && server.hosts.iter().all(|host| it.hosts.contains(host))
+    };
+    let Some(known) = alike.find(is_same) else {
+        if is_second && server.hosts.is_empty() {
+            server.hosts.push(format!("{}-{}", server.config, server.port().unwrap_or_default()));
+        }
+        return draft.servers.push(server);
+    };
+    let value = |server: &Server, key| server.text(key).map(|it| draft.references.resolve(it));
+    let new = |key| value(&server, key).filter(|it| Some(it) != value(known, key).as_ref());
+    if server.config != "postgres" {
+        if ["user", "password", "database"].into_iter().any(|it| new(it).is_some()) {
+            draft.note(format!(
+                "{key} has a second account or database on {}. Create it in `setup`.",
+                server.config
+            ));
+        }
+        return;
+    }
+    let env = servers::client_variables(known);
+    let programs = [("database", "createdb --"), ("user", "createuser --superuser --")];
+    for (kind, program, name) in programs.map(|it| (it.0, it.1, new(it.0))) {
+        let Some(name) = name.filter(|it| it != "postgres") else { continue };
+        let command = Vec::from_iter(program.split(' ').map(str::to_owned).chain([name]));
+        if draft.setup.iter().all(|it| it.command != command || it.env != env) {
+            let (name, directory, env) =
+                (format!("the {kind} of {key}"), draft.root.clone(), env.clone());
+            draft.setup.insert(0, Program { name, command, directory, env, ..Program::default() });
+        }
+    }
+}
+
+fn add_servers(
+    variables: &Variables,
+    files: &[EnvFile],
+    mut named: Vec<String>,
+    draft: &mut Draft,
+) {
     // These workers run outside Compose, and so use the ports that it publishes.
     for server in &mut draft.servers {
         if let Some(port) = server.published {
+            let mut scripts = Vec::from_iter(draft.setup.iter_mut().map(|it| &mut it.env));
+            let old = servers::client_variables(server);
+            scripts.retain(|env| old.iter().all(|(key, it)| env.get(key) == Some(it)));
             server.keys.retain(|it| it.0 != "port");
             server.keys.push(("port", i64::from(port).into()));
+            scripts.into_iter().for_each(|env| env.extend(servers::client_variables(server)));
         }
     }
-    for (key, server) in
-        variables.iter().filter_map(|(key, url)| Some((key, servers::of_url(url)?)))
-    {
-        if let Some(known) = draft.servers.iter_mut().find(|it| it.config == server.config) {
-            let new =
-                Vec::from_iter(server.hosts.into_iter().filter(|it| !known.hosts.contains(it)));
-            known.hosts.extend(new);
-            continue;
+    let mut urls = Vec::from_iter(
+        variables.iter().filter_map(|(key, url)| Some((key, servers::of_url(url)?))),
+    );
+    // An `sql` invariant uses the first database.
+    urls.sort_by_key(|(key, _)| !super::has("DATABASE_URL REDIS_URL", key));
+    for (key, mut server) in urls {
+        if let Some((_, password)) = server.keys.iter_mut().find(|it| it.0 == "password") {
+            let origin = Origin::Password(key.clone(), draft.env_files(files));
+            *password =
+                draft.references.placeholder(origin, password.as_str().unwrap_or_default()).into();
         }
-        if server.keys.iter().any(|it| it.0 == "password") {
-            draft.note(format!(
-                "The password in {key} is copied into app.toml. Change it before you commit that."
-            ));
-        }
-        draft.servers.push(server);
+        add_server(key, server, draft);
     }
     for (key, _) in variables
         .iter()
@@ -99,7 +143,7 @@ fn add_servers(variables: &Variables, mut named: Vec<String>, draft: &mut Draft)
     }
     if draft.servers.is_empty() && named.is_empty() {
         let text = String::from_iter(
-            MANIFESTS.map(|it| super::read(&draft.root.join(it)).unwrap_or_default()),
+            MANIFESTS.map(|it| super::read(&draft.root.join(it.0)).unwrap_or_default()),
         );
         let uses = |clients: &[&str]| {
             text.split(|it: char| !it.is_ascii_alphanumeric()).any(|it| clients.contains(&it))

@@ -1,8 +1,11 @@
 //! Recognises servers: by their images, or by the URLs that lead to them.
 
-use super::build::quote;
-use super::dockerfile::{Image, expand};
-use super::draft::{Draft, Keys, Program, Server, Variables, shell};
+use super::compose::{self, Secret, Service};
+use super::dockerfile::Image;
+use super::draft::{Draft, Keys, Program, Server, Variables};
+use super::has;
+use super::references::Origin;
+use super::words::{Dialect, split};
 use locklab_scenarios::real::{recipe, server_name};
 use percent_encoding::percent_decode_str;
 use std::path::Path;
@@ -30,6 +33,20 @@ const ACCOUNTS: [(&[&str], &str, &[&str]); 10] = [
     (&["rabbitmq"], "password", &["RABBITMQ_DEFAULT_PASS", "RABBITMQ_PASSWORD"]),
     (&["rabbitmq"], "database", &["RABBITMQ_DEFAULT_VHOST", "RABBITMQ_VHOST"]),
 ];
+
+/// The variables from which the images of a server take its port.
+const PORTS: [(&str, &str); 4] = [
+    ("postgres", "PGPORT POSTGRESQL_PORT_NUMBER"),
+    ("mariadb mysql", "MYSQL_TCP_PORT MYSQL_PORT_NUMBER MARIADB_PORT_NUMBER"),
+    ("rabbitmq", "RABBITMQ_NODE_PORT RABBITMQ_NODE_PORT_NUMBER"),
+    ("redis valkey", "REDIS_PORT_NUMBER VALKEY_PORT_NUMBER"),
+];
+
+/// The variables of a server that make no difference here.
+const IRRELEVANT: &str = "PGDATA PGUSER POSTGRES_HOST_AUTH_METHOD ALLOW_EMPTY_PASSWORD MYSQL_ALLOW_EMPTY_PASSWORD \
+                          MARIADB_ALLOW_EMPTY_ROOT_PASSWORD MYSQL_ROOT_HOST REDIS_PASSWORD VALKEY_PASSWORD";
+
+const PROGRAMS: &str = "exec docker-entrypoint.sh redis-server valkey-server postgres mysqld mariadbd mongod memcached";
 
 /// The programs for which the image of a server is also used.
 const CLIENTS: [&str; 9] = [
@@ -66,16 +83,106 @@ pub(super) fn of_product(image: &Image) -> Option<String> {
     server_name(extended.map_or(image.product(), |it| it.1)).filter(is_single)
 }
 
+/// A placeholder for the text of a file in the container.
+fn content(path: &str, service: &Service, image: &Image, draft: &mut Draft) -> Option<String> {
+    let file = match service.secrets.get(Path::new(path)) {
+        Some(Secret::Text(text)) => return Some(text.clone()),
+        Some(Secret::File(file)) => file.clone(),
+        None => image.files.find(Path::new(path))?,
+    };
+    // The file is not read. Its path stands for a value that is not empty.
+    Some(draft.references.placeholder(Origin::File(draft.shown(&file)), path))
+}
+
+/// Removes the empty variables, and reads those such as `POSTGRES_PASSWORD_FILE` as the images do.
+fn read_variables(service: &Service, image: &mut Image, draft: &mut Draft) {
+    let is_known = |key: &str| {
+        ACCOUNTS.iter().any(|it| it.2.contains(&key))
+            || PORTS.iter().any(|it| has(it.1, key))
+            || has(IRRELEVANT, key)
+    };
+    image.env.retain(|_, value| !draft.references.resolve(value).is_empty());
+    for (key, path) in image.env.clone() {
+        let Some(plain) = key.strip_suffix("_FILE").filter(|it| is_known(it)) else { continue };
+        match content(&draft.references.resolve(&path), service, image, draft) {
+            Some(text) => _ = image.env.insert(plain.to_owned(), text),
+            None => draft.note(format!(
+                "{} starts without {key}, because the project has no {path}.",
+                service.name
+            )),
+        }
+    }
+    let stated = compose::entries(&service.keys["environment"]).map(|it| &**it.0);
+    let command = image.command.concat();
+    let unknown =
+        stated.filter(|it| !is_known(it.trim_end_matches("_FILE")) && !command.contains(it));
+    let unknown = Vec::from_iter(unknown).join(", ");
+    if !unknown.is_empty() {
+        draft.note(format!("{} starts without the variables {unknown}.", service.name));
+    }
+}
+
+/// The arguments of a server's program, also if a shell starts it.
+fn arguments(service: &Service, image: &Image, draft: &mut Draft) -> Vec<String> {
+    let mut words = [&image.entrypoint[..], &image.command].concat();
+    if let [shell, .., flag, line] = &words[..]
+        && (flag == "-c" && shell.ends_with("sh"))
+    {
+        let mut line = format!("{} ", line.trim());
+        for path in service.secrets.keys().filter_map(|it| it.to_str()) {
+            let text = content(path, service, image, draft).unwrap_or_default();
+            for word in [format!(" $(cat {path}) "), format!(" \"$(cat {path})\" ")] {
+                line = line.replace(&word, &format!(" {} ", super::words::quote(&text)));
+            }
+        }
+        words = split(&line, &image.env, Dialect::Shell).unwrap_or(vec![line]);
+    }
+    words.into_iter().skip_while(|it| has(PROGRAMS, it)).collect()
+}
+
+/// The port that the arguments or else the variables of a server name. It is removed from the arguments.
+fn take_port(config: &str, words: &mut Vec<String>, image: &Image, draft: &Draft) -> Option<u16> {
+    let number = |text: &str| draft.references.resolve(text).parse().ok();
+    for start in 0..words.len() {
+        for end in start..words.len().min(start + 2) {
+            let option = words[start..=end].join(" ");
+            let forms = ["--port ", "--port=", "-p ", "-P ", "-c port="];
+            if let Some(port) = forms.iter().find_map(|it| number(option.strip_prefix(it)?)) {
+                words.drain(start..=end);
+                return Some(port);
+            }
+        }
+    }
+    PORTS
+        .iter()
+        .find(|it| has(it.0, config))?
+        .1
+        .split(' ')
+        .find_map(|it| number(image.env.get(it)?))
+}
+
 /// Translates a service whose variables are all in `image`.
 pub(super) fn of_image(
     config: String,
     hosts: Vec<String>,
-    image: &Image,
+    (service, mut image): (&Service, Image),
     draft: &mut Draft,
 ) -> Server {
-    let (name, mut keys) = (&hosts[0], Keys::new());
-    let value =
-        |names: &[&str]| names.iter().find_map(|it| image.env.get(*it).filter(|it| !it.is_empty()));
+    let mut words = arguments(service, &image, draft);
+    read_variables(service, &mut image, draft);
+    for (target, secret) in &service.secrets {
+        match secret {
+            Secret::File(file) => image.files.add(target, file),
+            Secret::Text(_) if target.starts_with(INIT_DIRECTORY) => {
+                draft.note(format!("{} does not run when {} starts.", target.display(), hosts[0]));
+            }
+            Secret::Text(_) => {}
+        }
+    }
+    let port = take_port(&config, &mut words, &image, draft);
+    let (name, mut keys) =
+        (&hosts[0], Keys::from_iter(port.map(|it| ("port", i64::from(it).into()))));
+    let value = |names: &[&str]| names.iter().find_map(|it| image.env.get(*it));
     for (_, key, names) in ACCOUNTS.iter().filter(|it| it.0.contains(&&*config)) {
         keys.extend(value(names).map(|it| (*key, it.as_str().into())));
     }
@@ -90,25 +197,6 @@ pub(super) fn of_image(
             "{name} has no user. Remove the user from its URL, or create it in `setup`."
         ));
     }
-    let mut words = [&image.entrypoint[..], &image.command].concat();
-    if let [.., flag, line] = &words[..]
-        && flag == "-c"
-        && words[0].ends_with("sh")
-    {
-        words = shlex::split(&expand(line, &image.env)).unwrap_or_default();
-    }
-    let programs = [
-        "exec",
-        "docker-entrypoint.sh",
-        "redis-server",
-        "valkey-server",
-        "postgres",
-        "mysqld",
-        "mariadbd",
-        "mongod",
-        "memcached",
-    ];
-    words.drain(..words.iter().take_while(|it| programs.contains(&it.as_str())).count());
     let is_plain =
         |it: &String| !it.contains('/') && !it.starts_with("ssl") && !it.contains("preload");
     let left = match &*config {
@@ -117,7 +205,7 @@ pub(super) fn of_image(
                 let password = value(&["REDIS_PASSWORD", "VALKEY_PASSWORD"]).into_iter();
                 words.extend(password.flat_map(|it| ["--requirepass".to_owned(), it.clone()]));
             }
-            redis_options(&words, &mut keys)
+            redis_options(&words, &mut keys, draft)
         }
         "postgres"
             if !words.is_empty()
@@ -135,12 +223,12 @@ pub(super) fn of_image(
         ));
     }
     let server = Server { config, hosts, keys, published: None };
-    add_init_scripts(&server, image, draft);
+    add_init_scripts(&server, &image, draft);
     server
 }
 
 /// Returns the words that are not translated.
-fn redis_options(words: &[String], keys: &mut Keys) -> Vec<String> {
+fn redis_options(words: &[String], keys: &mut Keys, draft: &Draft) -> Vec<String> {
     let (mut arguments, mut left) = (Vec::new(), Vec::new());
     let words = Vec::from_iter(words.iter().flat_map(|it| match it.split_once(' ') {
         Some((option, value)) if option.starts_with("--") => {
@@ -152,10 +240,10 @@ fn redis_options(words: &[String], keys: &mut Keys) -> Vec<String> {
         match (option[0].strip_prefix("--"), &option[1..]) {
             (Some("requirepass"), []) => {}
             (Some("requirepass"), [password]) => {
-                keys.extend((!password.is_empty()).then(|| ("password", password.as_str().into())));
-            }
-            (Some("port"), [port]) if let Ok(port) = port.parse::<u16>() => {
-                keys.push(("port", i64::from(port).into()))
+                keys.extend(
+                    (!draft.references.resolve(password).is_empty())
+                        .then(|| ("password", password.as_str().into())),
+                );
             }
             (Some(name), _) if OWN_OPTIONS.contains(&name) => {}
             (Some(_), values) if !values.concat().contains('/') => {
@@ -174,57 +262,58 @@ fn add_init_scripts(server: &Server, image: &Image, draft: &mut Draft) {
     let listed = image.files.find(directory).map(|it| super::entries(&it)).unwrap_or_default();
     let mut scripts = image.files.below(directory);
     scripts.extend(listed.into_iter().filter_map(|it| Some((it.file_name()?.into(), it))));
-    let key = |key| server.keys.iter().find(|it| it.0 == key).and_then(|it| it.1.as_str());
-    let option = |name: &str, value: Option<&str>| {
-        value.map(|it| format!(" {}", quote(&format!("--{name}={it}"))))
-    };
-    let host = option("host", Some(&server.hosts[0]));
     for (name, file) in
         std::collections::BTreeMap::from_iter(scripts).into_iter().filter(|it| it.1.is_file())
     {
-        let (shown, mut env) = (draft.shown(&file), Variables::new());
-        let (program, options) =
-            match (&*server.config, name.extension().and_then(|it| it.to_str())) {
-                ("postgres", Some("sql")) => (
-                    "psql -Xq --set=ON_ERROR_STOP=1",
-                    vec![
-                        host.clone(),
-                        option("username", key("user")),
-                        option("dbname", key("database")),
-                    ],
-                ),
-                (client @ ("mariadb" | "mysql"), Some("sql")) => (
-                    client,
-                    vec![
-                        host.clone(),
-                        option("user", Some("root")),
-                        option("password", key("root_password")),
-                        option("database", key("database")),
-                    ],
-                ),
-                ("postgres", Some("sh")) => {
-                    env.clone_from(&image.env);
-                    for (variable, name) in [("POSTGRES_USER", "user"), ("POSTGRES_DB", "database")]
-                    {
-                        env.insert(variable.to_owned(), key(name).unwrap_or("postgres").to_owned());
-                    }
-                    env.insert("PGHOST".to_owned(), server.hosts[0].clone());
-                    ("bash -e", Vec::new())
+        let (shown, mut env) = (draft.shown(&file), client_variables(server));
+        let command = match (&*server.config, name.extension().and_then(|it| it.to_str())) {
+            ("postgres", Some("sql")) => {
+                vec!["psql", "-Xq", "--set=ON_ERROR_STOP=1", "--file", &shown]
+            }
+            (client @ ("mariadb" | "mysql"), Some("sql")) => {
+                let words = ["sh", "-c", r#""$@" < "$0""#, &shown, client, "--user=root"];
+                words.into_iter().chain(server.text("database")).collect()
+            }
+            ("postgres", Some("sh")) => {
+                env = image.env.clone().into_iter().chain(env).collect();
+                for (variable, key) in [("POSTGRES_USER", "user"), ("POSTGRES_DB", "database")] {
+                    env.insert(
+                        variable.to_owned(),
+                        server.text(key).unwrap_or("postgres").to_owned(),
+                    );
                 }
-                _ => {
-                    draft.note(format!("{shown} does not run when {} starts.", server.hosts[0]));
-                    continue;
-                }
-            };
-        let input = if options.is_empty() { "" } else { "< " };
-        let line = format!(
-            "{program}{} {input}{}",
-            String::from_iter(options.into_iter().flatten()),
-            quote(&shown)
-        );
-        let (command, directory) = (shell(&line), draft.root.clone());
+                vec!["bash", "-e", &shown]
+            }
+            _ => {
+                draft.note(format!("{shown} does not run when {} starts.", server.hosts[0]));
+                continue;
+            }
+        };
+        let (command, directory) =
+            (command.into_iter().map(str::to_owned).collect(), draft.root.clone());
         draft.setup.push(Program { name: shown, command, directory, env, ..Program::default() });
     }
+}
+
+/// The variables with which the client of an SQL server logs in as its administrator.
+pub(super) fn client_variables(server: &Server) -> Variables {
+    let host = Some(&**server.hosts.first().unwrap_or(&server.config));
+    let port = server.port().map(|it| it.to_string());
+    let [user, database] = ["user", "database"].map(|it| server.text(it).or(Some("postgres")));
+    let all = match &*server.config {
+        "postgres" => vec![
+            ("PGHOST", host),
+            ("PGPORT", port.as_deref()),
+            ("PGUSER", user),
+            ("PGDATABASE", database),
+        ],
+        _ => vec![
+            ("MYSQL_HOST", host),
+            ("MYSQL_TCP_PORT", port.as_deref()),
+            ("MYSQL_PWD", server.text("root_password")),
+        ],
+    };
+    all.into_iter().filter_map(|(key, it)| Some((key.to_owned(), it?.to_owned()))).collect()
 }
 
 /// The server to which a URL such as `postgres://user:password@host:5432/database` leads.

@@ -1,13 +1,13 @@
 //! Turns each service of a Compose file into a server, a worker or a step of the setup.
 
-use super::build::{Build, quote};
-use super::compose::{Project, Service, text};
+use super::build::Build;
+use super::compose::{self, Project, Service, Volume, boolean, text};
 use super::dockerfile::{self, Image, Request};
-use super::draft::{Draft, Program, Variables, shell};
+use super::draft::{Draft, EnvFile, Keys, Program, Variables, shell};
 use super::files::{Place, normal};
-use super::servers;
-use locklab_scenarios::real::application_test::read_env_file;
-use locklab_scenarios::sim::text::parse_duration;
+use super::schedule::schedule;
+use super::words::quote;
+use super::{has, mounts, servers};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
@@ -16,19 +16,6 @@ const RUNTIMES: &str =
     "python node golang ruby php rust openjdk eclipse-temurin amazoncorretto maven gradle bun deno";
 const SYSTEMS: &str = "alpine busybox debian ubuntu bash curl scratch";
 
-/// A service with one of these words in its name runs once, unless it always restarts.
-const ONE_SHOT: [&str; 9] = [
-    "migrate",
-    "migration",
-    "migrations",
-    "migrator",
-    "seed",
-    "seeder",
-    "init",
-    "setup",
-    "createdb",
-];
-
 /// Variables of an image that describe where its own software is.
 const OF_THE_IMAGE: [&str; 5] = ["PATH", "HOME", "VIRTUAL_ENV", "JAVA_HOME", "GOPATH"];
 
@@ -36,7 +23,7 @@ const OF_THE_IMAGE: [&str; 5] = ["PATH", "HOME", "VIRTUAL_ENV", "JAVA_HOME", "GO
 type Built = (Request, Image, usize);
 
 fn is_in(names: &str, image: &Image) -> bool {
-    names.split(' ').any(|name| name == image.product())
+    has(names, image.product())
 }
 
 pub(super) fn translate(project: &Project, draft: &mut Draft) -> Result<(), String> {
@@ -60,13 +47,12 @@ pub(super) fn translate(project: &Project, draft: &mut Draft) -> Result<(), Stri
         let Some((mut image, build)) = image(project, service, &mut built, draft)? else {
             continue;
         };
-        let env_files = configure(&mut image, service, draft)?;
+        configure(&mut image, service, draft)?;
+        let env_files = service.env_files(draft)?;
+        let of_files = add_variables(&mut image, (project, service), &env_files, draft)?;
         if let Some(config) = servers::config(&image) {
-            for file in &env_files {
-                image.env.extend(read_env_file(file)?);
-            }
-            image.env.extend(service.env.clone());
-            let mut server = servers::of_image(config, hosts, &image, draft);
+            image.env.extend(of_files);
+            let mut server = servers::of_image(config, hosts, (service, image), draft);
             server.published = service.moved_port();
             // Of two alike, the first keeps the usual host name.
             let position =
@@ -77,15 +63,6 @@ pub(super) fn translate(project: &Project, draft: &mut Draft) -> Result<(), Stri
             program.keys.extend((count > 1).then(|| ("count", count.into())));
             program.keys.extend((hosts.len() > 1).then(|| ("hosts", hosts[1..].to_vec().into())));
             programs.push((service, program));
-        }
-    }
-    for (request, _, build) in &built {
-        let (file, skipped) = (
-            draft.shown(&request.file),
-            Vec::from_iter(draft.builds[*build].skipped.iter().cloned()).join("`, `"),
-        );
-        if !skipped.is_empty() {
-            draft.note(format!("`build` leaves out the commands of {file} that run `{skipped}`."));
         }
     }
     schedule(project, programs, draft);
@@ -115,51 +92,105 @@ fn image(
         return Ok(None);
     }
     if !built.iter().any(|it| it.0 == request) {
-        let mut build = Build::new(&draft.root, &service.name);
-        let image = dockerfile::read(&request, &mut build)?;
+        let mut build =
+            Build::new(&draft.root, &service.name, &request.context, draft.shown(&request.file));
+        let image = dockerfile::read(&request, &mut build, draft)?;
         built.push((request.clone(), image, draft.builds.len()));
         draft.builds.push(build);
     }
     Ok(built.iter().find(|it| it.0 == request).map(|it| (it.1.clone(), Some(it.2))))
 }
 
-/// Applies the keys of a service that override its image. Returns its files of variables.
-fn configure(
-    image: &mut Image,
-    service: &Service,
-    draft: &mut Draft,
-) -> Result<Vec<PathBuf>, String> {
-    if let Some(entrypoint) = service.words("entrypoint")? {
+/// Applies the keys of a service that override its image.
+fn configure(image: &mut Image, service: &Service, draft: &mut Draft) -> Result<(), String> {
+    if let Some(entrypoint) = service.words("entrypoint", draft)? {
         (image.entrypoint, image.command) = (entrypoint, Vec::new());
     }
-    image.command = service.words("command")?.unwrap_or(image.command.clone());
-    service.text("working_dir").iter().for_each(|it| image.workdir = normal(Path::new(it)));
-    let mut volumes = service.volumes();
-    volumes.sort_by_key(|(_, target)| target.components().count());
-    for (source, target) in volumes {
-        source.iter().for_each(|source| image.files.mount(&target, source));
-    }
-    let mut files = Vec::new();
-    for (file, is_required) in service.env_files() {
-        match draft.env_file(&file) {
-            Some(file) => {
-                read_env_file(&file)?.keys().for_each(|key| _ = image.env.remove(key));
-                files.push(file);
-            }
-            None if is_required => draft.note(format!(
-                "{} does not exist, so its variables are missing.",
-                draft.shown(&file)
-            )),
-            None => {}
+    image.command = service.words("command", draft)?.unwrap_or(image.command.clone());
+    let stated = |key| service.text(key).filter(|it| !it.is_empty());
+    stated("working_dir").iter().for_each(|it| image.workdir = normal(Path::new(it)));
+    image.user = stated("user").or(image.user.take());
+    image.stop_signal = stated("stop_signal").or(image.stop_signal.take());
+    for (volume, target) in service.volumes() {
+        match volume {
+            Volume::Project(source) if source.exists() => image.files.mount(&target, &source),
+            _ => {}
         }
     }
-    Ok(files)
+    Ok(())
+}
+
+/// Adds a service's `environment` to its image. Returns the variables that come from its files instead.
+fn add_variables(
+    image: &mut Image,
+    (project, service): (&Project, &Service),
+    files: &[EnvFile],
+    draft: &mut Draft,
+) -> Result<Variables, String> {
+    let (name, stated) = (&service.name, &service.keys["environment"]);
+    let mut env = compose::variables(stated);
+    let mut of_files = project.scope.read(files, &mut env, draft)?;
+    image.env.retain(|key, _| !of_files.contains_key(key) && stated.get(key).is_none());
+    for (key, _) in compose::entries(stated).filter(|it| it.1.is_null()) {
+        draft.note(match of_files.contains_key(key) {
+            true => format!("{name} gets {key} from its `env_file`, although Compose would take it from your shell."),
+            false => format!("`.env` does not set {key}, so {name} does not get it. Pass it with `--env`."),
+        });
+    }
+    of_files.retain(|key, _| !env.contains_key(key));
+    image.env.extend(env);
+    Ok(of_files)
+}
+
+/// Completes the build of a program that runs in `directory`, or adds one if it has no Dockerfile.
+fn finish_build(
+    service: &Service,
+    image: &Image,
+    (position, directory): (Option<usize>, &Path),
+    draft: &mut Draft,
+) -> Build {
+    let position = position.unwrap_or_else(|| {
+        let mut sources = image.files.copied.iter().map(|it| &*it.1);
+        let context = sources.find(|it| directory.starts_with(it)).unwrap_or(directory);
+        let mut build = Build::new(&draft.root, &service.name, context, service.name.clone());
+        if is_in(RUNTIMES, image) && image.files.directory(&image.workdir).is_some() {
+            build.add_manifests(directory);
+        }
+        draft.builds.push(build);
+        draft.builds.len() - 1
+    });
+    let build = &mut draft.builds[position];
+    build.has_python |= image.product() == "python";
+    build.python = image.python();
+    if let Some(file) = build.complete(directory, &draft.root) {
+        draft.note(format!("`build` installs all packages of {}.", draft.shown(&file)));
+    }
+    draft.builds[position].clone()
+}
+
+/// Who gets the signal to stop, and the command without an init program, whose part Locklab plays.
+fn supervised<'a>(service: &Service, image: &Image, words: &'a [String]) -> (Keys, &'a [String]) {
+    let options = words[1..].iter().take_while(|it| has("-- -s -g -v -w -c --single-child", it));
+    let (init, rest) = words.split_at(1 + options.count());
+    let has_option = |names| init.iter().any(|it| has(names, it));
+    let is_understood = rest.first().is_some_and(|it| !it.starts_with('-'));
+    let (supervisor, words) = match init[0].rsplit('/').next().filter(|_| is_understood) {
+        Some("tini") if has_option("-g") || image.env.contains_key("TINI_KILL_PROCESS_GROUP") => {
+            (None, rest)
+        }
+        Some("dumb-init") if !has_option("-c --single-child") => (None, rest),
+        Some("tini" | "dumb-init") => (Some("docker-init"), rest),
+        _ if boolean(&service.keys["init"]) == Some(true) => (Some("docker-init"), words),
+        _ => (Some("docker"), words),
+    };
+    let keys = [("supervisor", supervisor), ("stop_signal", image.stop_signal.as_deref())];
+    (keys.into_iter().filter_map(|(key, it)| Some((key, it?.into()))).collect(), words)
 }
 
 fn program(
     service: &Service,
     image: &Image,
-    (build, env_files): (Option<usize>, Vec<PathBuf>),
+    (build, env_files): (Option<usize>, Vec<EnvFile>),
     draft: &mut Draft,
 ) -> Option<Program> {
     let (name, words) = (&service.name, [&image.entrypoint[..], &image.command].concat());
@@ -174,24 +205,11 @@ fn program(
         return None;
     }
     let found = image.files.directory(&image.workdir);
-    let outside =
-        found.clone().or(service.build().map(|it| it.context)).unwrap_or(draft.root.clone());
-    let place = Place { files: &image.files, inside: &image.workdir, outside };
-    let build = build.or_else(|| {
-        let mut build = Build::new(&draft.root, name);
-        found.iter().filter(|_| is_in(RUNTIMES, image)).for_each(|it| build.add_manifests(it));
-        draft.builds.push(build);
-        draft.builds.len().checked_sub(1)
-    });
-    let build = &mut draft.builds[build?];
-    build.has_python |= image.product() == "python";
-    build.python = image.python();
-    let added = build.complete(&place.outside, &draft.root);
+    let outside = found.or(service.build().map(|it| it.context)).unwrap_or(draft.root.clone());
+    let build = finish_build(service, image, (build, &outside), draft);
+    let place = Place { files: &image.files, inside: &image.workdir, outside, build: Some(&build) };
     let mut path = Vec::from_iter(build.path());
-    if let Some(file) = added {
-        draft.note(format!("`build` installs all packages of {}.", draft.shown(&file)));
-    }
-    let env = variables(service, image, &place, &mut path);
+    let env = variables(image, &place, &mut path);
     if let Some(python) = image.python() {
         draft.note(format!(
             "`build` uses python3 unless this machine has {python}. If you install that later, delete `.locklab`."
@@ -202,34 +220,33 @@ fn program(
             image.base
         ));
     }
-    for (volume, target) in
-        service.volumes().iter().filter_map(|(it, target)| Some((it.as_ref().err()?, target)))
+    let (keys, words) = supervised(service, image, &words);
+    let mut command = without_reloading(command(words, &place), name, draft);
+    if let [shell, flag, script] = &mut command[..]
+        && (has("sh ash", shell) && flag == "-c")
+        && (image.base.contains("alpine") || image.product() == "busybox")
     {
-        if !target.ends_with("node_modules") {
-            draft.note(format!("The volume {volume} is not mounted. Workers share only the directory `$SHARED_DIR`."));
-        }
+        (*shell, *script) =
+            ("sh".to_owned(), super::shell::with_exec(script).unwrap_or(script.clone()));
     }
-    let command = without_reloading(command(&words, &place, draft), name, draft);
+    // `${UID}:${GID}` leaves only the colon.
+    let user = image.user.as_deref().map(|it| it.trim_end_matches(':'));
     Some(Program {
         name: name.clone(),
         command,
-        directory: place.outside,
-        path,
+        directory: build.moved(&place.outside),
+        path: path.iter().map(|it| build.moved(it)).collect(),
+        mounts: mounts::of(service, &image.files, &build, draft),
+        user: user.filter(|it| !it.is_empty() && !it.starts_with(':')).map(str::to_owned),
         env_files,
         env,
-        keys: Vec::new(),
+        keys,
     })
 }
 
 /// The variables of a container, with the paths of the checkout. The project's part of `PATH` goes to `path`.
-fn variables(
-    service: &Service,
-    image: &Image,
-    place: &Place<'_>,
-    path: &mut Vec<PathBuf>,
-) -> Variables {
+fn variables(image: &Image, place: &Place<'_>, path: &mut Vec<PathBuf>) -> Variables {
     let mut env = image.env.clone();
-    env.extend(service.env.clone());
     let own =
         env.get("PATH").into_iter().flat_map(|it| it.split(':')).filter(|it| it.starts_with('/'));
     path.extend(own.filter_map(|it| image.files.find(Path::new(it))));
@@ -252,11 +269,7 @@ fn variables(
 }
 
 /// The command of a container, as it runs in the checkout.
-fn command(words: &[String], place: &Place<'_>, draft: &mut Draft) -> Vec<String> {
-    let name = |word: &str| word.rsplit('/').next().unwrap_or_default().to_owned();
-    // These only pass signals on, and collect orphans.
-    let is_init = ["tini", "dumb-init"].contains(&&*name(&words[0])) && words.len() > 2;
-    let words = &words[if is_init { 1 + usize::from(words[1] == "--") } else { 0 }..];
+fn command(words: &[String], place: &Place<'_>) -> Vec<String> {
     let mut command = vec![place.program(&words[0])];
     for (before, word) in words.iter().zip(&words[1..]) {
         command.push(if before == "-c" && word.contains(' ') {
@@ -265,24 +278,15 @@ fn command(words: &[String], place: &Place<'_>, draft: &mut Draft) -> Vec<String
             place.word(word)
         });
     }
-    let files = Vec::from_iter(command.iter().take(2).map(|it| normal(&place.outside.join(it))));
-    for (position, file) in files.iter().enumerate().filter(|it| it.1.is_file()) {
-        let text = super::read(file).unwrap_or_default();
-        let Some(interpreter) = text.lines().next().and_then(|it| it.strip_prefix("#!")) else {
-            continue;
-        };
-        let inside = format!("{}/", place.inside.display());
-        if place.inside != Path::new("/") && text.contains(&inside) {
-            draft.note(format!(
-                "{} mentions {inside}, which exists only in the container.",
-                draft.shown(file)
-            ));
-        }
-        // A Dockerfile can make a script executable.
-        let is_executable = file.metadata().is_ok_and(|it| it.permissions().mode() & 0o100 != 0);
-        if position == 0 && command[0].contains('/') && !is_executable {
-            command.splice(0..0, interpreter.split_whitespace().map(str::to_owned));
-        }
+    // A Dockerfile can make a script executable.
+    let unmoved = Place { build: None, outside: place.outside.clone(), ..*place };
+    let file = normal(&place.outside.join(unmoved.program(&words[0])));
+    if command[0].contains('/')
+        && file.metadata().is_ok_and(|it| it.permissions().mode() & 0o100 == 0)
+    {
+        let text = super::read(&file).unwrap_or_default();
+        let interpreter = text.lines().next().and_then(|it| it.strip_prefix("#!"));
+        command.splice(0..0, interpreter.unwrap_or_default().split_whitespace().map(str::to_owned));
     }
     let has_pattern =
         command.iter().any(|it| it.contains('*') && !words.contains(it) && !it.contains(' '));
@@ -316,60 +320,4 @@ fn without_reloading(command: Vec<String>, name: &str, draft: &mut Draft) -> Vec
         ));
     }
     new
-}
-
-/// Puts the programs that run once into the setup, after those on which they depend. The others are workers.
-fn schedule(project: &Project, mut programs: Vec<(&Service, Program)>, draft: &mut Draft) {
-    let restart = |service: &Service| {
-        service.text("restart").or(text(&service.keys["deploy"]["restart_policy"]["condition"]))
-    };
-    let is_service = |service: &Service| {
-        restart(service).is_some_and(|it| ["always", "unless-stopped", "any"].contains(&&*it))
-    };
-    let is_awaited = |service: &Service| {
-        let mut all = project.services.iter().flat_map(Service::dependencies);
-        all.any(|(name, it)| {
-            *name == service.name && it["condition"] == "service_completed_successfully"
-        })
-    };
-    let runs_once = |service: &Service| {
-        is_awaited(service)
-            || !is_service(service)
-                && service.name.split(['-', '_', '.']).any(|it| ONE_SHOT.contains(&it))
-    };
-    while let Some(position) = programs.iter().position(|(service, _)| {
-        runs_once(service)
-            && service.dependencies().all(|(name, _)| programs.iter().all(|it| it.0.name != *name))
-    }) {
-        let (service, mut step) = programs.remove(position);
-        draft.note(format!("{} runs once, before the workers and without faults.", service.name));
-        step.keys.clear();
-        draft.setup.push(step);
-    }
-    for (service, mut worker) in programs {
-        match restart(service).as_deref() {
-            _ if is_service(service) => {}
-            Some("no" | "none" | "false") => worker.keys.push(("restart", "never".into())),
-            stated => {
-                worker.keys.push(("restart", "on-failure".into()));
-                if stated.is_none() {
-                    draft.note(r#"A service without `restart` is restarted when it fails. Set `restart = "always"` to test rolling deploys too."#);
-                }
-            }
-        }
-        if runs_once(service) {
-            draft.note(format!(
-                "{} needs a worker, so it starts with the workers, but gets no faults.",
-                service.name
-            ));
-            worker.keys.push(("reliable", true.into()));
-        }
-        // Compose waits for 10 s, which is less than Locklab's default.
-        let grace = service.text("stop_grace_period").unwrap_or("10s".to_owned());
-        match parse_duration(&grace) {
-            Ok(time) if time.as_millis() >= 100 => worker.keys.push(("grace", grace.into())),
-            _ => draft.note(format!("`stop_grace_period` of {} is not translated.", service.name)),
-        }
-        draft.workers.push(worker);
-    }
 }
