@@ -21,8 +21,8 @@ static SECRETS: RwLock<Secrets> = RwLock::new(Secrets::new());
 
 pub(crate) struct Secrets {
     all: Vec<Secret>,
-    /// The bytes at which a spelling of any of them can begin.
-    starts: [bool; 256],
+    /// For each pair of bytes, the positions of the secrets that can begin with it.
+    candidates: Vec<Vec<usize>>,
 }
 
 struct Secret {
@@ -72,7 +72,7 @@ pub(crate) fn cut(output: &mut Vec<u8>, length: usize) {
 
 impl Secrets {
     pub(crate) const fn new() -> Self {
-        Self { all: Vec::new(), starts: [false; 256] }
+        Self { all: Vec::new(), candidates: Vec::new() }
     }
 
     /// Adds what is secret about a variable, if anything is.
@@ -90,8 +90,9 @@ impl Secrets {
             let encoded = if is_word { Vec::new() } else { spellings::encoded(&part) };
             for value in [part].into_iter().chain(encoded) {
                 if !value.is_empty() && self.all.iter().all(|it| it.value != value) {
-                    for byte in value.bytes().take(1).chain(*spellings::ESCAPES) {
-                        self.starts[usize::from(byte)] = true;
+                    self.candidates.resize(1 << 16, Vec::new());
+                    for pair in spellings::first_pairs(&value) {
+                        self.candidates[usize::from(u16::from_be_bytes(pair))].push(self.all.len());
                     }
                     self.all.push(Secret { name: name.clone(), value, is_word });
                 }
@@ -107,11 +108,14 @@ impl Secrets {
 
     pub(crate) fn mask<'a>(&self, text: &'a str) -> Cow<'a, str> {
         let (bytes, mut masked, mut copied, mut at) = (text.as_bytes(), String::new(), 0, 0);
-        let length = if self.all.is_empty() { 0 } else { bytes.len() };
+        let (table, length) =
+            (&self.candidates[..], if self.all.is_empty() { 0 } else { bytes.len() });
         // Every message passes through here, and this crate is not optimised, so it uses no iterator.
         while at < length {
-            if self.starts[bytes[at] as usize]
-                && let Some((length, name)) = self.longest_at(text, at)
+            let next = if at + 1 < length { bytes[at + 1] } else { 0 };
+            let candidates = &table[(bytes[at] as usize) << 8 | next as usize];
+            if !candidates.is_empty()
+                && let Some((length, name)) = self.longest_at(text, at, candidates)
             {
                 // Secrets may overlap.
                 if at + length > copied {
@@ -124,13 +128,11 @@ impl Secrets {
         if copied == 0 { text.into() } else { (masked + &text[copied..]).into() }
     }
 
-    fn longest_at(&self, text: &str, at: usize) -> Option<(usize, &str)> {
+    fn longest_at(&self, text: &str, at: usize, candidates: &[usize]) -> Option<(usize, &str)> {
         let (before, rest) = text.split_at_checked(at)?;
-        let (first, mut longest) = (rest.as_bytes()[0], None);
-        let is_escape = spellings::ESCAPES.contains(&first);
-        for Secret { name, value, is_word } in &self.all {
-            if (is_escape || value.as_bytes()[0] == first)
-                && let Some(length) = spellings::length_at_start(rest, value)
+        let mut longest = None;
+        for Secret { name, value, is_word } in candidates.iter().map(|it| &self.all[*it]) {
+            if let Some(length) = spellings::length_at_start(rest, value)
                 && (!is_word || recognition::is_place_of_password(before, &rest[length..]))
                 && !(before.ends_with(MARK) && rest.starts_with(&format!("{name}{MARK}")))
             {

@@ -92,3 +92,14 @@ fn nothing_passes_through_a_real_named_pipe() {
 fn a_flood_of_output_names_its_worker() {
     Project::new(&[(WORK, "'yes'")]).test("", 2, &["worker-1's lines of output"]);
 }
+
+#[test]
+fn a_test_warns_of_a_seccomp_profile_that_keeps_addresses_random() {
+    let project = Project::new(&[]);
+    project.write("deny.c", include_str!("../../machines/no-personality.c"));
+    let test = format!("'{}' test shop --jobs 1 --runs 1", env!("CARGO_BIN_EXE_locklab"));
+    shell(
+        &project,
+        &format!("cc deny.c && XDG_CACHE_HOME=$PWD ./a.out deny {test} 2>&1 | grep seccomp > log"),
+    );
+}

@@ -38,7 +38,9 @@ fn no_output_of_a_test_a_replay_or_a_merge_has_a_secret() {
     );
     for n in 1..=2 {
         let files = format!("--out out --json {n}.json --junit {n}.xml --html {n}.html");
-        let test = format!("test shop --jobs 1 --first --shard {n}/2 {files} {FLAGS}");
+        let test = format!(
+            "test shop --jobs 1 --first --faults crash --runs 9 --shard {n}/2 {files} {FLAGS}"
+        );
         expect_clean(&project, &test, 1, &["with ***TOKEN*** http://me:***HOOK***@hook"]);
     }
     let trace = project.read("out/shop-one-charge/trace.txt");

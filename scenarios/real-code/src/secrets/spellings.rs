@@ -3,9 +3,6 @@
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD_NO_PAD, URL_SAFE_NO_PAD};
 
-/// What an escaped character begins with.
-pub(super) const ESCAPES: &[u8; 3] = b"%\\&";
-
 /// The start of a secret is masked if it has this many characters, or fewer before an ellipsis.
 const LONG_START: usize = 12;
 const SHORT_START: usize = 6;
@@ -38,16 +35,23 @@ pub(super) fn encoded(secret: &str) -> Vec<String> {
     all
 }
 
+/// The first two bytes of each spelling of a secret.
+pub(super) fn first_pairs(secret: &str) -> Vec<[u8; 2]> {
+    let with_any = |first| (0..=u8::MAX).map(move |second| [first, second]);
+    match *secret.as_bytes() {
+        [first, second, ..] if first.is_ascii_alphanumeric() => {
+            let seconds = [second, b'%', b'\\', b'&', b'+'].map(|it| [first, it]);
+            seconds.into_iter().chain([[b'%', b'0' + (first >> 4)]]).collect()
+        }
+        _ => secret.bytes().take(1).chain(*b"%\\&").flat_map(with_any).collect(),
+    }
+}
+
 /// The length of the secret with which a text begins. Any of its characters may be escaped as in a
 /// URL, JSON, SQL or HTML, and its end may have been cut off.
 pub(super) fn length_at_start(text: &str, secret: &str) -> Option<usize> {
     if text.starts_with(secret) {
         return Some(secret.len());
-    }
-    // Most candidates end here, at little cost.
-    let is_plain = |at: usize| text.as_bytes().get(at).is_some_and(u8::is_ascii_alphanumeric);
-    if is_plain(0) && is_plain(1) && text.as_bytes().get(1) != secret.as_bytes().get(1) {
-        return None;
     }
     let mut ends = vec![0];
     for (count, sign) in secret.chars().enumerate() {
