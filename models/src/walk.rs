@@ -10,6 +10,7 @@ mod mix;
 
 use crate::action::SystemAction;
 use crate::cuts::Bound;
+use crate::reduction::Reductions;
 use crate::state_space::LockModel;
 use crate::story::{StoryStep, tell};
 use locklab_core::contract::{Guarantee, Protocol};
@@ -107,7 +108,9 @@ pub fn walk<P: Protocol>(
     let ModelConfig { goals, watch, .. } = configuration;
     let mut left = NotYetCovered { cuts: 0, missed: goals.clone(), idle: watch.clone() };
     left.missed.sort_unstable();
-    let mut model = LockModel::new(configuration.clone());
+    // A reduction merges states, which costs time and saves a walk nothing.
+    let fresh = || LockModel::reduced(configuration.clone(), Reductions::NONE);
+    let mut model = fresh();
     while walked.walks < walks.most && go_on(&walked) {
         let (way, broken) = one(&model, walks, walked.walks);
         walked.walks += 1;
@@ -124,7 +127,7 @@ pub fn walk<P: Protocol>(
         }
         if walked.walks.is_multiple_of(FORGET_EVERY) {
             left.look(&model);
-            model = LockModel::new(configuration.clone());
+            model = fresh();
         }
     }
     left.look(&model);

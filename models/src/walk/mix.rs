@@ -10,6 +10,7 @@ use crate::state::{MessageSlot, SystemState};
 use crate::state_space::LockModel;
 use crate::timing::{Timing, Untimed};
 use locklab_core::contract::Protocol;
+use locklab_core::id::NodeId;
 use locklab_core::stable_hash::StableHasher;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -17,25 +18,29 @@ enum Kind {
     Delivery,
     Application,
     Restart,
-    Timeout,
+    ClientTimeout,
+    ServerTimeout,
     Overtaking,
     LateDelivery,
     Duplicate,
     Loss,
-    Crash,
+    ClientCrash,
+    ServerCrash,
 }
 
 /// The weights from which a walk draws one for each kind.
-const WEIGHTS: [(Kind, [u64; 3]); 9] = [
+const WEIGHTS: [(Kind, [u64; 3]); 11] = [
     (Kind::Delivery, [1000; 3]),
     (Kind::Application, [30, 100, 1000]),
     (Kind::Restart, [100, 1000, 1000]),
-    (Kind::Timeout, [30, 100, 300]),
+    (Kind::ClientTimeout, [30, 100, 300]),
+    (Kind::ServerTimeout, [1, 30, 300]),
     (Kind::Overtaking, [1, 30, 200]),
     (Kind::LateDelivery, [30, 100, 300]),
     (Kind::Duplicate, [1, 30, 200]),
     (Kind::Loss, [1, 30, 200]),
-    (Kind::Crash, [1, 30, 100]),
+    (Kind::ClientCrash, [1, 1, 30]),
+    (Kind::ServerCrash, [1, 30, 100]),
 ];
 
 /// One walk in this many is uniform, which suits a model that starts just before its crisis.
@@ -45,7 +50,7 @@ const UNIFORM: u64 = 4;
 pub(super) struct Mix {
     seed: u64,
     walk: u64,
-    weights: [(Kind, u64); 9],
+    weights: [(Kind, u64); WEIGHTS.len()],
 }
 
 impl Mix {
@@ -86,18 +91,22 @@ fn kind<P: Protocol>(
     state: &SystemState<<Untimed as Timing<P>>::Slot>,
     action: SystemAction,
 ) -> Kind {
-    let SystemAction::Step { cause, transition, keep, .. } = action else { return Kind::Loss };
+    let SystemAction::Step { node, cause, transition, keep } = action else { return Kind::Loss };
+    let (crash, timeout) = match model.nodes()[usize::from(node)] {
+        NodeId::Client(_) => (Kind::ClientCrash, Kind::ClientTimeout),
+        _ => (Kind::ServerCrash, Kind::ServerTimeout),
+    };
     let step = model.expander().get(transition);
     let is_ordered = model.configuration().bounds.delays.is_some();
     let due = state.in_flight().get(usize::from(state.late)).filter(|_| is_ordered);
     match (cause, due.map(|slot| slot.unpack())) {
-        _ if step.end != StepEnd::Whole => Kind::Crash,
+        _ if step.end != StepEnd::Whole => crash,
         _ if keep => Kind::Duplicate,
         (StepCause::Message(message), due) if !is_ordered || due == Some(message) => Kind::Delivery,
         (_, Some(_)) => Kind::Overtaking,
         (StepCause::Message(_), None) => Kind::LateDelivery,
         (StepCause::Start, None) => Kind::Restart,
-        _ if step.faults > 0 => Kind::Timeout,
+        _ if step.faults > 0 => timeout,
         _ => Kind::Application,
     }
 }

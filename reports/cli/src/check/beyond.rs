@@ -5,6 +5,7 @@ use locklab_formats::checks::{CheckedConfiguration, FencingTable, ModelReport};
 use locklab_formats::terminal::many;
 use locklab_models::defaults::{derived_models, walk_models, walk_steps};
 use locklab_models::{CheckOutcome, Limits, ModelCheck};
+use locklab_protocols::contract::Protocol;
 use locklab_protocols::family::Description;
 use locklab_protocols::model::ModelSize;
 use rayon::prelude::*;
@@ -15,6 +16,9 @@ const DEEPER_STATES: usize = 2_000_000;
 
 /// The number of steps in all walks of one lock.
 const WALK_STEPS: u64 = 300_000;
+
+/// The limit for one model with a single server, whose searches are already deep.
+const SINGLE_SERVER_STEPS: u64 = 20_000;
 
 /// The further checks of one lock, and where their results go.
 pub(super) struct Beyond<'a> {
@@ -76,8 +80,10 @@ impl Beyond<'_> {
             return self.table.add_note(self.lock.name, note.to_owned());
         };
         let watch = Watch::new(self.check.quiet, (1, 1), self.lock.name);
-        watch.bar.set_message(format!("walking {WALK_STEPS} steps beyond the bounds"));
+        watch.bar.set_message("walking beyond the bounds");
         let violation = models.par_iter().find_map_first(|model| {
+            let is_single = model.setting.protocol.servers() == 1;
+            let steps = if is_single { steps.min(SINGLE_SERVER_STEPS) } else { steps };
             let walked = walk_steps(model, steps, &mut |_| !stop.load(Ordering::Relaxed));
             Some((model, CheckedConfiguration::of_walk(model, &walked)?))
         });

@@ -7,7 +7,7 @@ use crate::output::{self, Output};
 use locklab_formats::checks::moves_with_permits;
 use locklab_formats::exit::Exit;
 use locklab_models::{ModelCheck, SearchProgress, WalkLimits, WalkReport};
-use locklab_protocols::contract::Protocol;
+use locklab_protocols::contract::{Guarantee, Protocol};
 use serde::Serialize;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -52,7 +52,11 @@ struct BrokenWalk {
 
 impl WalkRow {
     fn of(subject: &dyn ModelCheck, walked: &WalkReport) -> Self {
-        let watched = subject.watched().iter().filter(|one| !subject.breaks().contains(one));
+        // A single path cannot decide liveness.
+        let watched = subject
+            .watched()
+            .iter()
+            .filter(|one| !subject.breaks().contains(one) && **one != Guarantee::Progress);
         Self {
             protocol: subject.protocol(),
             about: subject.about(),
