@@ -14,6 +14,7 @@ mod gate_evidence;
 mod hostile;
 mod long_run;
 mod outcomes;
+mod own_lock;
 #[cfg(unix)]
 mod pages;
 mod paths;

@@ -5,6 +5,7 @@
 use locklab_protocols::prelude::*;
 use locklab_scenarios::catalogue;
 use locklab_scenarios::judge::{Cell, Judgement};
+use locklab_scenarios::promise::promised;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::suite::{Comparison, compare};
 use std::sync::atomic::AtomicBool;
@@ -144,6 +145,15 @@ fn it_repeats_its_tokens_after_a_crash_of_its_server() {
     let found = meets(&["server-crash"]);
     let tokens = cell(&found, "server-crash", Guarantee::TokenOrder);
     assert_eq!(tokens.verdict, Judgement::Broken, "{}", tokens.reason);
+}
+
+#[test]
+fn it_promises_what_its_semantics_imply_although_it_declares_nothing() {
+    let promises = |name| promised(&Toy, &catalogue::find(name).unwrap());
+    assert!(promises("calm").contains(&Guarantee::MutualExclusion));
+    assert!(promises("calm").contains(&Guarantee::TokenOrder));
+    assert!(!promises("pause-within-lease").contains(&Guarantee::MutualExclusion));
+    assert!(promises("server-crash").is_empty(), "it has no disk");
 }
 
 #[test]

@@ -8,7 +8,7 @@
 mod draw;
 
 use locklab_protocols::application::{LockOrder, Workload};
-use locklab_protocols::contract::Guarantee;
+use locklab_protocols::contract::{Erased, Guarantee};
 use locklab_protocols::locks::raft::{Raft, RaftSettings};
 use locklab_protocols::spec::Verdict;
 use locklab_scenarios::any_lock::AnyLock;
@@ -134,7 +134,8 @@ fn the_log_decides_whatever_happens() {
     let (first, runs) = (number("LOCKLAB_FIRST", 1), number("LOCKLAB_RUNS", 200));
     let one = |seed| {
         let (raft, scenario) = draw::draw(seed);
-        let outcome = raft.run(&scenario, seed, Recording::Nothing);
+        let checked = Erased::new(raft.clone()).checking_steps();
+        let outcome = checked.run(&scenario, seed, Recording::Nothing);
         Totals::of(seed, &raft, &scenario, &outcome)
     };
     let totals = (first..first + runs).into_par_iter().map(one);

@@ -5,7 +5,7 @@ use crate::artifact::Artifact;
 use crate::promise::promised;
 use crate::recorded_run::RecordedRun;
 use crate::registry::{RegisteredLock, Registry};
-use crate::scenario::{KnownLocks, Scenario};
+use crate::scenario::Scenario;
 use crate::search::{BrokenPromise, SearchTask, search_until_first};
 use crate::shrink::{ChanceSource, breaks, shrink};
 use crate::story::failure;
@@ -47,7 +47,7 @@ impl Search {
 fn run(registry: &Registry, runs: u64, directory: &Path) -> Result<(), String> {
     let lock = &registry.entries()[0];
     for path in saved_failures(directory)? {
-        let artifact = Artifact::load(&path, &KnownLocks::of_program()).map_err(|error| {
+        let artifact = Artifact::load(&path, &registry.known()).map_err(|error| {
             format!("{error}\nFix this saved failure, or delete its directory.")
         })?;
         if let Some(text) = replay(&artifact, lock) {

@@ -47,8 +47,8 @@ pub(crate) fn failure(run: &dyn RecordedRun, guarantee: Guarantee) -> String {
     let mut lines = Vec::from_iter(shown.chain(faults).chain(last));
     lines.sort_by_key(|line| line.at);
     let text = format!(
-        "only the decisive messages are shown{}",
-        if omitted > 0 { ", and only the last events" } else { "" }
+        "most messages are left out{}",
+        if omitted > 0 { ", and so are the earlier events" } else { "" }
     );
     lines.insert(0, StoryLine { at: Time::ZERO, node: None, text, mark: LineKind::Fold });
     lines.iter().map(|line| format!("{line}\n")).collect()
@@ -63,7 +63,7 @@ fn push<T>(queue: &mut VecDeque<T>, item: T, limit: usize) -> Option<T> {
 #[derive(Default)]
 struct Messages {
     count: u64,
-    /// The last messages to or from each node.
+    /// The last messages that each node has received.
     recent: BTreeMap<NodeId, VecDeque<Delivery>>,
     /// The node that is handling the last of its messages, and not a timer.
     handling: BTreeSet<NodeId>,
@@ -84,17 +84,11 @@ impl Messages {
                 let line = StoryLine { at: *at, node: Some(*to), text, mark: LineKind::Event };
                 self.count += 1;
                 self.handling.insert(*to);
-                for node in [from, to] {
-                    push(
-                        self.recent.entry(*node).or_default(),
-                        (self.count, line.clone()),
-                        MESSAGES,
-                    );
-                }
+                push(self.recent.entry(*to).or_default(), (self.count, line), MESSAGES);
             }
             TraceEvent::Fired { node, .. } => _ = self.handling.remove(node),
             TraceEvent::Seen(seen) => {
-                let recent = self.recent.get(&seen.node).into_iter().flatten();
+                let mut recent = self.recent.get(&seen.node).into_iter().flatten();
                 match seen.event {
                     Event::Lock(LockEvent::Granted { lock, .. }) => {
                         push(self.grants.entry(lock).or_default(), recent.cloned().collect(), 2);
@@ -103,7 +97,7 @@ impl Messages {
                     Event::Lease(LeaseEvent::Released { lock, .. })
                         if self.handling.contains(&seen.node) =>
                     {
-                        let cause = recent.rev().find(|(_, line)| line.node == Some(seen.node));
+                        let cause = recent.next_back();
                         let grant = self.grants.get_mut(&lock).and_then(VecDeque::back_mut);
                         if let Some(grant) = grant.filter(|it| it.len() < 2 * MESSAGES) {
                             grant.extend(cause.cloned());

@@ -1,0 +1,80 @@
+//! With their defaults, the fault tests and the model checker find the mistakes in a user's lock.
+
+mod quorum_lease;
+
+use locklab::{FaultTests, Registry};
+use locklab_models::defaults::{derived_models, walk_models, walk_steps};
+use locklab_models::{CheckOutcome, Limits, ModelCheck};
+use locklab_protocols::contract::Guarantee;
+use locklab_protocols::model::ModelSize;
+use quorum_lease::QuorumLease;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use std::sync::{Mutex, PoisonError, RwLock};
+
+/// The mistakes that violate safety and involve no clock.
+const UNTIMED: [&str; 5] = ["no-sync", "equal-ballot", "count-votes", "stale-free", "forget-owner"];
+
+/// The current mistake. It is not a setting of the lock, because a search varies those.
+static MISTAKE: RwLock<&str> = RwLock::new("none");
+
+fn has(mistake: &str) -> bool {
+    *MISTAKE.read().unwrap() == mistake
+}
+
+fn with<T>(mistake: &'static str, test: impl FnOnce(Registry) -> T) -> T {
+    static TURN: Mutex<()> = Mutex::new(());
+    let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+    *MISTAKE.write().unwrap() = mistake;
+    test(locklab::locks![QuorumLease])
+}
+
+fn search_passes(mistake: &'static str, runs: Option<u64>, saved: &Path) -> bool {
+    with(mistake, |locks| {
+        let tests = FaultTests::of(locks).search(runs, saved);
+        catch_unwind(AssertUnwindSafe(|| tests.run_all())).is_ok()
+    })
+}
+
+fn failures(saved: &Path) -> usize {
+    std::fs::read_dir(saved.join("quorum-lease")).map_or(0, Iterator::count)
+}
+
+#[test]
+fn the_search_finds_and_saves_every_mistake() {
+    for mistake in UNTIMED.into_iter().chain(["no-rearm", "wall-clock", "late-timer", "none"]) {
+        let saved = tempfile::tempdir().unwrap();
+        assert_eq!(search_passes(mistake, None, saved.path()), mistake == "none", "{mistake}");
+        assert_eq!(failures(saved.path()), usize::from(mistake != "none"), "{mistake}");
+    }
+}
+
+#[test]
+fn a_saved_failure_runs_until_it_is_fixed() {
+    let saved = tempfile::tempdir().unwrap();
+    assert!(search_passes("no-rearm", Some(10), saved.path()), "ten runs miss it");
+    assert!(!search_passes("no-rearm", None, saved.path()));
+    assert!(!search_passes("no-rearm", Some(10), saved.path()));
+    assert!(search_passes("none", Some(10), saved.path()));
+}
+
+#[test]
+fn walks_find_every_untimed_mistake_of_a_lock_without_models() {
+    let is_found = |locks: Registry| {
+        let models = walk_models(locks.entries()[0].description(), ModelSize::default());
+        models.iter().any(|model| walk_steps(model, 300_000, &mut |_| true).broken.is_some())
+    };
+    let all = UNTIMED.into_iter().chain(["none"]);
+    assert_eq!(Vec::from_iter(all.filter(|mistake| with(mistake, is_found))), UNTIMED);
+}
+
+#[test]
+fn a_derived_model_finds_a_lease_that_never_expires() {
+    let hangs = |locks: Registry| {
+        let models = derived_models(locks.entries()[0].description(), ModelSize::default());
+        let limits = Limits { threads: 1, breadth: 2_000_000, states: 1 };
+        let outcomes = models[1].check(limits, &mut |_| true).outcomes;
+        outcomes.iter().any(|it| matches!(it, (Guarantee::Progress, CheckOutcome::Broken { .. })))
+    };
+    assert_eq!([with("no-rearm", hangs), with("none", hangs)], [true, false]);
+}
