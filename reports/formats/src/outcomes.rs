@@ -120,8 +120,8 @@ impl<'a> OutcomeTable<'a> {
             ),
         ];
         let used = meanings.into_iter().filter(|(safety, _)| occurs(*safety));
-        let start =
-            "With fencing, the storage rejects stale tokens, so a second holder does not count.";
+        let start = "Clients check their lock before each write. With fencing, the storage also rejects stale \
+            tokens, so a second holder does not count.";
         let mut text = used.fold(start.to_owned(), |text, (safety, meaning)| {
             format!("{text} The result \"{}\" {meaning}.", safety.words())
         });
@@ -166,7 +166,7 @@ fn fault_size(question: Question, scenario: &ReportScenario) -> String {
     let lasts = scenario.faults.first().and_then(|fault| fault.lasts);
     match (question, lasts.map(|nanos| span(Duration::from_nanos(nanos)))) {
         (Question::ServerRestarts, _) => "after a power loss".to_owned(),
-        (Question::ServerLosesDisk, _) => "even if partitioned".to_owned(),
+        (Question::ServerLosesDisk, _) => "also in a partition".to_owned(),
         (Question::ClockJumps, _) => "by an hour".to_owned(),
         (Question::ClocksDrift, _) if scenario.options.is_empty() => "by 30%".to_owned(),
         (Question::ClocksDrift, _) => "by 30%, unless set".to_owned(),

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 const FAULTS: [(&str, &str); 3] = [
     ("holder", r#"crash = { target = "subject", for = "ever" }"#),
     ("power", r#"crash = { target = "servers", for = "1s", disk = "unsynced-lost" }"#),
-    ("pause", r#"pause = { target = "subject", for = "10s" }"#),
+    ("pause", r#"pause = { target = "subject", for = "12s" }"#),
 ];
 
 /// A directory with a baseline of one lock. Its settings stand in for changes to its code.

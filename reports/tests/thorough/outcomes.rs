@@ -57,17 +57,27 @@ fn built_in(locks: &[&str]) -> Registry {
     Registry::shelf().only(locks).expect("built-in locks")
 }
 
-/// The answer for the first lock.
-fn answer(registry: &Registry, question: Question, seeds: u64) -> Answer {
-    let scenarios = &Vec::from_iter(question.cases(None).into_iter().map(|case| case.scenario));
+/// The answers for the first lock.
+fn answers<const N: usize>(
+    registry: &Registry,
+    questions: [Question; N],
+    seeds: u64,
+) -> [Answer; N] {
+    let scenarios =
+        &Vec::from_iter(questions.iter().flat_map(|it| it.cases(None)).map(|case| case.scenario));
     let found = compare(registry, scenarios, 1..seeds + 1, &|_| {}, &AtomicBool::new(false));
     let (seeds, calls) = (Seeds::all(1, seeds), &ReplayCommands::default());
     let report = Report::of(&found, &ReportContext { registry, scenarios, seeds, calls });
-    Answer::of(&report, registry.names()[0], question)
+    questions.map(|question| Answer::of(&report, registry.names()[0], question))
+}
+
+fn answer(registry: &Registry, question: Question, seeds: u64) -> Answer {
+    let [answer] = answers(registry, [question], seeds);
+    answer
 }
 
 fn column(registry: &Registry) -> [Answer; 9] {
-    Question::ALL.map(|question| answer(registry, question, 20))
+    answers(registry, Question::ALL, 20)
 }
 
 #[test]
