@@ -8,6 +8,7 @@ mod compose;
 mod containers;
 mod deployments;
 mod generated_builds;
+mod import_details;
 mod invariants;
 mod projects;
 mod rare_work;

@@ -27,6 +27,8 @@ mod kubernetes;
 mod limits;
 mod mounts;
 mod outcome;
+#[doc(hidden)]
+pub mod parts;
 mod plan;
 mod rare;
 mod references;

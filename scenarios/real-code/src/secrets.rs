@@ -9,6 +9,9 @@ mod spellings;
 #[cfg(test)]
 mod tests;
 
+#[doc(hidden)]
+pub use recognition::secret_parts;
+
 use std::borrow::Cow;
 use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 

@@ -17,6 +17,7 @@ mod scope;
 mod servers;
 mod services;
 mod shell;
+mod sidecars;
 mod steps;
 mod tools;
 mod words;
@@ -182,10 +183,13 @@ pub(super) fn run(argument: &Path) -> Result<Exit, CliError> {
         )));
     }
     let draft = translate(argument).map_err(CliError::asked)?;
+    let content = draft.render();
+    let public = String::from_iter(draft.sources.iter().flat_map(|it| read(&draft.root.join(it))));
+    draft.references.check(&content, &public).map_err(CliError::asked)?;
     let write = || {
         let permissions = std::fs::Permissions::from_mode(0o666);
         let mut new = tempfile::Builder::new().permissions(permissions).tempfile_in(directory)?;
-        new.write_all(draft.render().as_bytes())?;
+        new.write_all(content.as_bytes())?;
         new.persist_noclobber(&file).map_err(|why| why.error)
     };
     write().map_err(|why| CliError::unwritable(&file, &why))?;

@@ -2,7 +2,7 @@
 
 use super::config::{Problem, Variable};
 use super::context::read_env_file;
-use super::env_file;
+use super::{env_file, parts};
 use crate::secrets;
 use percent_encoding::percent_decode_str;
 use serde::Deserialize;
@@ -45,6 +45,7 @@ struct Reference {
     #[serde(default)]
     env_file: EnvFiles,
     part: Option<Part>,
+    word: Option<std::num::NonZeroUsize>,
 }
 
 #[derive(Deserialize)]
@@ -119,7 +120,7 @@ impl<'a> Sources<'a> {
     }
 
     fn text(&self, reference: Reference) -> Result<String, String> {
-        let text = match (reference.expand, reference.file) {
+        let mut text = match (reference.expand, reference.file) {
             (Some(template), None) => {
                 let own = self.read(&reference.env_file, &|_| None).map_err(|(_, why)| why)?;
                 let lookup =
@@ -141,10 +142,14 @@ impl<'a> Sources<'a> {
             }
             _ => return Err("a reference with `file` takes no `expand` or `env_file`".to_owned()),
         };
+        if let Some(number) = reference.word {
+            let word = parts::words(&text).and_then(|it| it.0.into_iter().nth(number.get() - 1));
+            text = word.ok_or(format!("the value has no word {number}; correct it or `word`"))?;
+        }
         let Some(Part::Password) = reference.part else { return Ok(text) };
         let login = text.split_once("://").and_then(|it| it.1.split('?').next()?.rsplit_once('@'));
-        let (_, password) = login
-            .and_then(|it| it.0.split_once(':'))
+        let password = parts::parameter(&text, "password")
+            .or_else(|| Some(login?.0.split_once(':')?.1))
             .ok_or("the value is not a URL with a password; correct it, or remove this key")?;
         Ok(percent_decode_str(password).decode_utf8_lossy().into_owned())
     }

@@ -67,7 +67,7 @@ fn is_named_secret(name: &str, value: &str) -> bool {
 }
 
 /// The whole value if it is a secret, and otherwise the secrets in it.
-pub(super) fn secret_parts(name: &str, value: &str) -> Vec<String> {
+pub fn secret_parts(name: &str, value: &str) -> Vec<String> {
     let is_path = value.starts_with(['/', '.'])
         && std::path::Path::new(value.split(':').next().unwrap_or(value)).exists();
     let is_compound = value.contains("://") || value.contains([' ', '"', ';']);

@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 pub(super) const MANIFESTS: [(&str, &str); 5] = [
     ("requirements.txt", "pip install -r requirements.txt"),
     ("pyproject.toml", "pip install ."),
-    ("package.json", "npm install && npm run build --if-present"),
+    ("package.json", "npm install"),
     ("Gemfile", "bundle install"),
     ("go.mod", "go install ./..."),
 ];
@@ -81,6 +81,19 @@ impl Build {
         (self.has_python || self.has(&[Role::Programs, Role::Go])).then(|| self.prefix.join("bin"))
     }
 
+    /// What makes `uv run` in a directory use the installed packages. uv takes a relative path from
+    /// the root of its project.
+    pub(super) fn variables(&self, directory: &Path) -> Variables {
+        if self.steps().all(|it| it.program != "uv") {
+            return Variables::new();
+        }
+        let parents = directory.ancestors().take_while(|it| it.starts_with(&self.context));
+        let with = |name| parents.clone().find(|it| it.join(name).is_file());
+        let project = with(UV_LOCK.0).or(with("pyproject.toml")).unwrap_or(directory);
+        let prefix = relative(&self.moved(project), &self.prefix);
+        [("UV_PROJECT_ENVIRONMENT".into(), prefix), ("UV_NO_SYNC".into(), "1".into())].into()
+    }
+
     /// Where a worker finds a path of the checkout: in the copy, if that has the build's results.
     pub(super) fn moved(&self, path: &Path) -> PathBuf {
         match path.strip_prefix(&self.context) {
@@ -114,10 +127,24 @@ impl Build {
     /// Adds the usual commands for the manifests in a directory.
     pub(super) fn add_manifests(&mut self, directory: &Path) {
         for (file, script) in MANIFESTS.iter().filter(|(file, _)| directory.join(file).is_file()) {
-            if *file != "pyproject.toml" || !directory.join("requirements.txt").is_file() {
+            if *file == "package.json" {
+                self.add_package(directory, script);
+            } else if *file != "pyproject.toml" || !directory.join("requirements.txt").is_file() {
                 self.run_in(directory, script);
             }
         }
+    }
+
+    /// Builds a package of Node.js as Heroku does, with the package manager of its lock file.
+    fn add_package(&mut self, directory: &Path, default: &str) {
+        let locks = [("pnpm-lock.yaml", "pnpm install"), ("yarn.lock", "yarn install")];
+        let install =
+            locks.iter().find(|it| directory.join(it.0).is_file()).map_or(default, |it| it.1);
+        let text = super::read(&directory.join("package.json")).unwrap_or_default();
+        let package: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
+        let own = Some("heroku-postbuild").filter(|it| package["scripts"][it].is_string());
+        let (run, build) = ("npm run --if-present", own.unwrap_or("build"));
+        self.run_in(directory, &format!("{run} heroku-prebuild && {install} && {run} {build}"));
     }
 
     /// Installs Python's packages if the commands that did so were left out, unless they had a
@@ -140,7 +167,11 @@ impl Build {
 
     pub(super) fn notes(&self) -> Vec<String> {
         let programs = BTreeSet::from_iter(self.lines.iter().filter_map(|line| match line {
-            Line::LeftOut { text, .. } => text.split_whitespace().find(|it| !it.contains('=')),
+            Line::LeftOut { text, .. } => {
+                let program = text.split_whitespace().find(|it| !it.contains('='))?;
+                let is_also_kept = self.steps().any(|it| it.program == program);
+                if is_also_kept { text.lines().next() } else { Some(program) }
+            }
             Line::Kept(_) => None,
         }));
         let (source, programs) = (&self.source, Vec::from_iter(programs).join("`, `"));

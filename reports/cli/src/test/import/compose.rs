@@ -4,9 +4,9 @@ use super::dockerfile::Request;
 use super::draft::{Draft, EnvFile, Variables};
 use super::files::normal;
 use super::loader::{self, Loader};
-use super::references::Origin;
 use super::scope::Scope;
-use super::{canonical, has, words};
+use super::{canonical, has};
+use locklab_scenarios::real::application_test::parts;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -193,33 +193,26 @@ impl Service {
         key: &str,
         draft: &mut Draft,
     ) -> Result<Option<Vec<String>>, String> {
-        let (name, references) = (&self.name, &draft.references);
+        let (name, references) = (&self.name, &mut draft.references);
         let line = match &self.keys[key] {
             Value::Null => return Ok(None),
             Value::String(line) => line,
             words => return Ok(Some(list(words).iter().filter_map(text).collect())),
         };
-        let (plain, operator) = words::of_compose(&references.resolve(line))
+        let (plain, operator) = parts::words(&references.resolve(line))
             .ok_or(format!("`{key}` of the service `{name}` has a quote that is not closed"))?;
+        // Compose interpolates first, so a value can be several words, or none. A reference cannot.
+        let without_empty = references.replace(line, |_, it| it.is_empty().then(String::new));
+        let (spread, mut copied) = references.spread(&without_empty);
         let split = |line: &str| {
-            let (words, _) = words::of_compose(line)?;
+            let (words, _) = parts::words(line)?;
             words.iter().map(|it| references.resolve(it)).eq(plain.clone()).then_some(words)
         };
-        // Compose interpolates first, so a value can be several words, or none. A reference cannot.
-        let mut copied = Vec::new();
-        let without_empty = references.replace(line, |_, it| it.is_empty().then(String::new));
-        let words = split(line).or_else(|| split(&without_empty)).or_else(|| {
-            split(&references.replace(&without_empty, |origin, value| {
-                let Origin::Variable(variable, _) = origin else { return None };
-                words::of_compose(value).is_none_or(|it| it.0 != [value]).then(|| {
-                    copied.push(variable.clone());
-                    value.to_owned()
-                })
-            }))
-        });
+        let whole = split(line).or_else(|| split(&without_empty));
+        let words = whole.inspect(|_| copied.clear()).or_else(|| split(&spread));
         for variable in copied {
             draft.note(format!(
-                "The value of {variable} is copied into app.toml, because `{key}` of {name} splits it into words. Check that it is no secret."
+                "`{key}` of {name} splits {variable} into words, so they are copied, apart from recognised secrets. Check them, and update them if you change it."
             ));
         }
         if let Some(operator) = operator {

@@ -66,6 +66,16 @@ impl Image {
         }
     }
 
+    /// What a later stage copies from a path. The build may have left it in the working directory.
+    fn source(&self, path: &Path, build: &Build) -> Option<PathBuf> {
+        self.files.find(path).or_else(|| self.files.directory(path)).or_else(|| {
+            let rest = path.strip_prefix(&self.workdir).ok()?;
+            let result = self.files.directory(&self.workdir)?.join(rest);
+            let is_own = self.workdir != Path::new("/") || rest.starts_with("target");
+            (is_own && build.moved(&result) != result).then_some(result)
+        })
+    }
+
     /// The name of its base, without the publisher and the tag.
     pub(super) fn product(&self) -> &str {
         let name = self.base.split('@').next().unwrap_or_default();
@@ -272,7 +282,7 @@ impl Reader<'_, '_> {
             options.iter().find(|it| it.name.value == "from").and_then(|it| it.value.as_ref());
         let from = from.map(|it| self.expand(&it.value, variables));
         let from = match from.map(|it| self.position(&it, position)) {
-            Some(Some(stage)) => Some(self.stage(stage).files),
+            Some(Some(stage)) => Some(self.stage(stage)),
             Some(None) => return,
             None => None,
         };
@@ -293,10 +303,15 @@ impl Reader<'_, '_> {
             let source = self.expand(&source.value, variables);
             let inside = normal(Path::new(&source));
             let outside = match &from {
-                Some(files) => files.find(&inside).or_else(|| files.directory(&inside)),
+                Some(stage) => stage.source(&inside, self.build),
                 None => Some(normal(&self.request.context.join(format!("./{source}")))),
             };
-            let Some(outside) = outside else { continue };
+            let Some(outside) = outside else {
+                if destination.iter().any(|it| it == "bin") && self.build.path().is_none() {
+                    self.draft.note(format!("`build` does not create {source}. If a worker runs it, add it to `build` and `path`."));
+                }
+                continue;
+            };
             let is_built =
                 BUILT_DIRECTORIES.iter().any(|it| outside.ends_with(it)) && !outside.exists();
             let is_directory = outside.is_dir() || source.ends_with('/') || is_built;
@@ -316,7 +331,7 @@ impl Reader<'_, '_> {
                 }
                 None => image.files.add(&destination, &outside),
             }
-            for (below, outside) in from.iter().flat_map(|files| files.below(&inside)) {
+            for (below, outside) in from.iter().flat_map(|it| it.files.below(&inside)) {
                 image.files.add(&destination.join(below), &outside);
             }
         }

@@ -14,6 +14,9 @@ const CLIENTS: [(&str, &[&str]); 2] = [
     ("postgres", &["pg", "pgx", "pq", "psycopg", "psycopg2", "asyncpg"]),
 ];
 
+/// The names of processes that a person starts in a terminal, and the last words of their commands.
+const INTERACTIVE: &str = "console dbconsole shell shell_plus dbshell repl irb tinker";
+
 /// The port that tools such as foreman give to the first process.
 const PORT: &str = "5000";
 
@@ -49,6 +52,15 @@ pub(super) fn translate(file: &Path, draft: &mut Draft) -> Result<(), String> {
         {
             draft.note(format!("Locklab's own {config} takes the place of `{}`.", command.trim()));
             started.push(config);
+            continue;
+        }
+        // After an option, such a word is its value, as in `--log console`.
+        let last = command
+            .split([' ', '/'])
+            .next_back()
+            .filter(|_| !command.contains(" -") && !name.contains("work"));
+        if [name].into_iter().chain(last).any(|it| super::has(INTERACTIVE, it)) {
+            draft.note(format!("{name} is left out, because it is interactive."));
             continue;
         }
         let has_port = name == "web" && !variables.contains_key("PORT");

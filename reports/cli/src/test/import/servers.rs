@@ -5,7 +5,9 @@ use super::dockerfile::Image;
 use super::draft::{Draft, Keys, Program, Server, Variables};
 use super::has;
 use super::references::Origin;
+use super::sidecars::{PROGRAMS, is_sidecar};
 use super::words::{Dialect, split};
+use locklab_scenarios::real::application_test::parts::parameter;
 use locklab_scenarios::real::{recipe, server_name};
 use percent_encoding::percent_decode_str;
 use std::path::Path;
@@ -46,32 +48,15 @@ const PORTS: [(&str, &str); 4] = [
 const IRRELEVANT: &str = "PGDATA PGUSER POSTGRES_HOST_AUTH_METHOD ALLOW_EMPTY_PASSWORD MYSQL_ALLOW_EMPTY_PASSWORD \
                           MARIADB_ALLOW_EMPTY_ROOT_PASSWORD MYSQL_ROOT_HOST REDIS_PASSWORD VALKEY_PASSWORD";
 
-const PROGRAMS: &str = "exec docker-entrypoint.sh redis-server valkey-server postgres mysqld mariadbd mongod memcached";
-
-/// The programs for which the image of a server is also used.
-const CLIENTS: [&str; 9] = [
-    "psql",
-    "pg_isready",
-    "pg_restore",
-    "createdb",
-    "redis-cli",
-    "valkey-cli",
-    "mysql",
-    "mariadb",
-    "mongosh",
-];
-
 /// The options of Redis that Locklab sets itself.
 const OWN_OPTIONS: [&str; 6] =
     ["bind", "dir", "daemonize", "logfile", "loglevel", "protected-mode"];
 
 const INIT_DIRECTORY: &str = "/docker-entrypoint-initdb.d";
 
-/// The configuration for an image, unless it is not that of a server or only runs a client.
+/// The configuration for an image, unless it is not that of a server or does not start it.
 pub(super) fn config(image: &Image) -> Option<String> {
-    let mut words =
-        image.entrypoint.iter().chain(&image.command).flat_map(|it| it.split_whitespace());
-    of_product(image).filter(|_| !words.any(|it| CLIENTS.contains(&it)))
+    of_product(image).filter(|it| !is_sidecar(image, it))
 }
 
 /// A service is one process, so an image such as `redis-sentinel` does not stand for a whole cluster.
@@ -334,6 +319,7 @@ pub(super) fn of_url(url: &str) -> Option<Server> {
     let mut keys =
         Keys::from_iter(port.parse::<u16>().map(|port| ("port", i64::from(port).into())));
     for (key, value) in [("user", user), ("password", password), ("database", database)] {
+        let value = parameter(url, if key == "database" { "dbname" } else { key }).unwrap_or(value);
         if !value.is_empty() && (has_account || key == "password" && config == "redis") {
             keys.push((key, (&*percent_decode_str(value).decode_utf8_lossy()).into()));
         }

@@ -17,7 +17,8 @@ const RUNTIMES: &str =
 const SYSTEMS: &str = "alpine busybox debian ubuntu bash curl scratch";
 
 /// Variables of an image that describe where its own software is.
-const OF_THE_IMAGE: [&str; 5] = ["PATH", "HOME", "VIRTUAL_ENV", "JAVA_HOME", "GOPATH"];
+const OF_THE_IMAGE: [&str; 6] =
+    ["UV_PROJECT_ENVIRONMENT", "PATH", "HOME", "VIRTUAL_ENV", "JAVA_HOME", "GOPATH"];
 
 /// An image that the project builds, and the position of its build in the draft.
 type Built = (Request, Image, usize);
@@ -209,7 +210,8 @@ fn program(
     let build = finish_build(service, image, (build, &outside), draft);
     let place = Place { files: &image.files, inside: &image.workdir, outside, build: Some(&build) };
     let mut path = Vec::from_iter(build.path());
-    let env = variables(image, &place, &mut path);
+    let mut env = variables(image, &place, &mut path);
+    env.extend(build.variables(&place.outside));
     if let Some(python) = image.python() {
         draft.note(format!(
             "`build` uses python3 unless this machine has {python}. If you install that later, delete `.locklab`."
