@@ -192,3 +192,10 @@ fn a_check_that_some_run_violated_is_not_said_to_hold() {
     project.write("1.json", &serde_json::to_string(&report).unwrap());
     project.expect("report 1.json", 0, &["one charge violated in a run that is not a finding"]);
 }
+
+#[test]
+fn a_masked_identifier_is_still_followed() {
+    let project = Project::new(&[(WORK, r#""bash http.sh POST /charge/$ORDER""#)]);
+    project.write("shop/once.sh", &super::ONCE.replace("$count charges", "$ORDER is paid twice"));
+    project.test("--first --faults crash --env ORDER=a8f3k2m9x", 1, &["such request with `ORDER`"]);
+}

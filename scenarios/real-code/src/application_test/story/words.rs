@@ -2,6 +2,7 @@
 
 use crate::application_test::traffic::{Effect, effect, request_shape, timeouts};
 use crate::campaign::fault::Ticks;
+use crate::secrets::test_unmasked;
 
 /// The most characters of a word, such as an identifier, that are shown in full.
 const MAX_WORD: usize = 34;
@@ -39,7 +40,7 @@ pub(super) fn tokens(text: &str) -> impl Iterator<Item = &str> {
 }
 
 fn has_digit(word: &str) -> bool {
-    word.contains(|it: char| it.is_ascii_digit())
+    test_unmasked(word, |word| word.contains(|it: char| it.is_ascii_digit()))
 }
 
 pub(super) fn mentions(text: &str, value: &str) -> bool {
@@ -61,12 +62,14 @@ pub(super) fn values(reason: &str) -> Vec<&str> {
 
 /// Whether a word is unlikely to occur in two places by chance, as a small number or a time would.
 pub(super) fn is_identifier(word: &str) -> bool {
-    let is_date = word.as_bytes().get(4) == Some(&b'-') && word.starts_with("20");
-    word.len() >= 5
-        && has_digit(word)
-        && word.contains(char::is_alphabetic)
-        && !is_date
-        && !word.ends_with('Z')
+    test_unmasked(word, |word| {
+        let is_date = word.as_bytes().get(4) == Some(&b'-') && word.starts_with("20");
+        word.len() >= 5
+            && word.contains(|it: char| it.is_ascii_digit())
+            && word.contains(char::is_alphabetic)
+            && !is_date
+            && !word.ends_with('Z')
+    })
 }
 
 /// The text without its values. Two steps of one kind usually come from the same line of a program.
