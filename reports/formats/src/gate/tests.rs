@@ -65,8 +65,8 @@ fn a_baseline_with_an_alias_is_compared_with_the_renamed_scenario() {
     let registry = Registry::shelf().only(&["ttl"]).expect("a built-in lock");
     let report = |name| {
         let scenarios = [catalogue::find(name).expect("a built-in scenario")];
-        let found = suite::compare(&registry, &scenarios, 1..2, &|_| {}, &AtomicBool::new(false));
-        let (seeds, calls) = (Seeds::all(1, 1), &ReplayCommands::default());
+        let found = suite::compare(&registry, &scenarios, 1..11, &|_| {}, &AtomicBool::new(false));
+        let (seeds, calls) = (Seeds::all(1, 10), &ReplayCommands::default());
         Report::of(
             &found,
             &ReportContext { registry: &registry, scenarios: &scenarios, seeds, calls },
@@ -78,7 +78,7 @@ fn a_baseline_with_an_alias_is_compared_with_the_renamed_scenario() {
         all.into_iter().filter(|it| it.why.is_regression()).map(|it| it.what).collect::<Vec<_>>()
     };
     assert_eq!(regressions(&baseline), []);
-    baseline.pairs[0].cells.insert(Guarantee::TokenOrder, cell(1, 0));
+    baseline.pairs[0].cells.insert(Guarantee::TokenOrder, cell(10, 0));
     assert_eq!(regressions(&baseline), [Some("token-order".to_owned())]);
 }
 

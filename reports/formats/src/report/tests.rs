@@ -143,14 +143,14 @@ fn who_meets_nobody_is_named_with_the_reason() {
     let [not_run] = report.not_run.as_slice() else { panic!("{:?}", report.not_run) };
     assert_eq!(
         (&*not_run.scenario, &*not_run.why),
-        ("redlock-clock-jump", "the scenario runs only with `redlock`")
+        ("redlock-clock-jump", "it requires a lock with a configurable number of servers")
     );
     assert_eq!(not_run.protocols, ["ttl-naive", "ttl"]);
     assert_eq!(report.unmet(), ["redlock-clock-jump"]);
     assert_eq!(Exit::of(&report), Exit::Undecided);
     let page = comparison_page(&report, &Terminal::plain(100));
-    let line = "Scenario redlock-clock-jump was skipped for ttl-naive, ttl: the scenario runs only with `redlock`.";
-    assert!(page.contains(line), "{page}");
+    let line = "Scenario redlock-clock-jump was skipped for ttl-naive, ttl: it requires a lock with a configurable number of servers.";
+    assert!(page.replace('\n', " ").contains(line), "{page}");
 }
 
 #[test]

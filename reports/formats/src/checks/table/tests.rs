@@ -74,7 +74,7 @@ fn only_an_exhaustive_search_behind_a_full_fence_passes() {
     forgetful.settings.persist = SyncPolicy::Never;
     let repeats = crash(forgetful);
     let known = repeats.clone().violating(&FENCING).violating(&[Guarantee::LeaseKept]);
-    let mut unfenced = safe.clone();
+    let mut unfenced = safe.clone().violating(&[Guarantee::NoLostUpdate]);
     unfenced.setting.fencing = Fencing::Writes;
     for (configs, breadth, expected) in [
         (vec![safe.clone()], 100_000, "ttl   no violation within bounds "),
