@@ -45,7 +45,8 @@ api() {
 }
 
 row_lock() (
-    export CARGO_MANIFEST_DIR=$second/row-lock
+    export CARGO_MANIFEST_DIR=$scratch/row-lock
+    cp --recursive "$second/row-lock" "$CARGO_MANIFEST_DIR"
     cd "$CARGO_MANIFEST_DIR"
     compile --crate-type lib --crate-name row_lock -C opt-level=1 src/lib.rs
     compile --test --crate-name unit src/lib.rs
@@ -54,8 +55,14 @@ row_lock() (
     compile "${example[@]}" tests/faults.rs
     compile "${example[@]}" --test tests/in_rust.rs
     for test in unit faults in_rust; do
-        "$scratch/$test" --quiet
+        "$scratch/$test" --quiet --skip random_scenarios
     done
+    # The released lock has a bug: after a restart, its table serves a row that it has not synced.
+    if "$scratch/faults" random_scenarios > "$scratch/search"; then
+        echo "the repeated token of the released row lock was not found" >&2
+        return 1
+    fi
+    grep --max-count 1 'token-order.*violated' "$scratch/search"
     "$scratch/program" run calm row-lock --quiet
 )
 

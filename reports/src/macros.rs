@@ -60,7 +60,8 @@ macro_rules! fault_tests {
             $(let tests = tests.folder(concat!(env!("CARGO_MANIFEST_DIR"), "/", $folder));)?
             $(let tests = if $catalogue { tests.catalogue() } else { tests };)?
             let runs: &[u64] = &[$($runs)?];
-            tests.search(runs.first().copied(), concat!(env!("CARGO_MANIFEST_DIR"), "/locklab-regressions"))
+            let package = ::std::path::Path::new(option_env!("CARGO_MANIFEST_DIR").unwrap_or("."));
+            tests.search(runs.first().copied(), package.join("locklab-regressions"))
         }
 
         #[allow(dead_code)]

@@ -83,7 +83,8 @@ fn advice_keeps_its_keys() {
 fn model_checker_output_keeps_its_keys() {
     assert_commands_keep_keys(&[
         "check ttl-naive --json check.json",
-        "check ttl-naive --walks 3 --json walks.json",
+        // One walk leaves a guarantee unexercised, as the fixture's three did.
+        "check ttl-naive --walks 1 --json walks.json",
     ]);
 }
 

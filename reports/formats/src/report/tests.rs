@@ -150,7 +150,7 @@ fn who_meets_nobody_is_named_with_the_reason() {
     assert_eq!(Exit::of(&report), Exit::Undecided);
     let page = comparison_page(&report, &Terminal::plain(100));
     let line = "Scenario redlock-clock-jump was skipped for ttl-naive, ttl: it requires a lock with a configurable number of servers.";
-    assert!(page.replace('\n', " ").contains(line), "{page}");
+    assert!(page.replace("\n    ", " ").contains(line), "{page}");
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The test that searches random scenarios, and first replays the failures that it has saved.
 
-use super::{command, test_name};
+use super::{SEED, command, test_name};
 use crate::artifact::Artifact;
 use crate::promise::promised;
 use crate::recorded_run::RecordedRun;
@@ -40,7 +40,9 @@ impl Search {
         let test = move || {
             run(&registry, runs, &directory).map_err(|why| Failed::from(format!("{why}\n{repeat}")))
         };
-        Trial::test(name, test).with_ignored_flag(runs == 0 || default.promises().is_empty())
+        let is_one_run = std::env::var_os(SEED).is_some();
+        Trial::test(name, test)
+            .with_ignored_flag(runs == 0 || is_one_run || default.promises().is_empty())
     }
 }
 
