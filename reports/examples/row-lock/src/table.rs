@@ -88,7 +88,12 @@ impl Node for TableServer {
     type Disk = Table;
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
-        let Input::Message { from, body } = input else { return };
+        let (from, body) = match input {
+            Input::Message { from, body } => (from, body),
+            // A crash between a write and its sync leaves a row that a power loss could still undo.
+            Input::Started(_) => return fx.sync(),
+            _ => return,
+        };
         let lock = match body {
             RowMessage::Read(lock) => lock,
             RowMessage::Write(lock, expected, claim) => {
