@@ -132,7 +132,7 @@ impl References {
         Ok(())
     }
 
-    /// A text for people, with the names of the variables.
+    /// A text for display, with the names of the variables.
     pub(super) fn shown(&self, text: &str) -> String {
         self.replace(text, |origin, _| Some(origin.expression()))
     }

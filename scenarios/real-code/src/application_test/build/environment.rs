@@ -40,7 +40,7 @@ pub(super) fn is_inherited(file: &AppFile, name: &str, value: &str) -> bool {
     }
     match &file.build_env {
         Some(listed) => listed.iter().any(|it| matches(it, name)),
-        // Whoever gives the application another address does not expect the real one to be used.
+        // If the application has its own address, the build must not use the real one.
         None => {
             let is_replaced = file.all_variables().any(|(own, it)| own == name && it.0 != value);
             !(is_replaced && (is_among(ADDRESSES) || value.contains("://")))
