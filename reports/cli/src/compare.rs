@@ -6,12 +6,11 @@ use super::named::library::{self, LibraryOptions};
 use super::output::{self, Output};
 use super::output_files::OutputFiles;
 use super::own_numbers::OwnNumberOptions;
-use super::play::run_until;
 use super::report::Format;
 use super::require::Require;
 use super::run_budget::BudgetOptions;
 use super::stop::stop_runs_on_ctrl_c;
-use super::{named, note, questions};
+use super::{named, note, play, questions};
 use clap::{Args, value_parser};
 use locklab_formats::advice::LimitTable;
 use locklab_formats::exit::Exit;
@@ -42,7 +41,7 @@ pub(super) struct Compare {
     /// scenarios; with --adapter, faults that are common in production]
     #[arg(long = "scenario", value_name = "SCENARIO")]
     scenarios: Vec<String>,
-    /// Number of seeds per lock and scenario [default: 3; 20 with --scenario or --shard; 5 with
+    /// Number of seeds per lock and scenario [default: 3; 20 with --scenario or --shard; 5 for
     /// --adapter]. With the default of 3, the scenarios of the summary table, and those with unexpected
     /// or inconclusive results, get 20 seeds
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000_000))]
@@ -108,7 +107,7 @@ impl Compare {
         }
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let outputs = self.outputs.open()?;
-        let whole = self.whole(has_library);
+        let whole = self.whole(registry);
         let seeds = self.share(whole);
         let stop = Arc::new(AtomicBool::new(false));
         stop_runs_on_ctrl_c(&stop)?;
@@ -117,7 +116,10 @@ impl Compare {
         if let Some(limits) = limits.as_ref().filter(|_| prints_limits && self.shard.is_none()) {
             output::print(&tables::limits(limits, terminal));
         }
-        let found = run_until(&stop, registry, scenarios, seeds, self.quiet);
+        let pairs = questions::default_pairs(registry, scenarios, &calls);
+        let suite = play::suite(registry, scenarios, seeds);
+        let suite = if self.scenarios.is_empty() { suite.only_pairs(&pairs) } else { suite };
+        let found = play::run_suite(&stop, suite, self.quiet);
         let ran = ReportContext { registry, scenarios, seeds, calls: &calls };
         let mut report = Report { limits, ..Report::of(&found, &ran) };
         report.shard = self.shard.map(|Shard { number, of }| ReportShard { number, of, whole });
@@ -145,10 +147,11 @@ impl Compare {
     /// does, and `merge` takes them from there.
     fn limits(&self, registry: &Registry) -> Option<LimitTable> {
         let is_first = self.shard.is_none_or(|shard| shard.number == 1);
-        if !self.scenarios.is_empty() || library::any_in(registry) || !is_first {
+        if !self.scenarios.is_empty() || !is_first {
             return None;
         }
-        match self.named_locks().is_empty() && !questions::fit_a_table(registry) {
+        let is_everything = self.named_locks().is_empty() && !library::any_in(registry);
+        match is_everything && !questions::fit_a_table(registry) {
             true => Some(LimitTable::measure(&[], &self.numbers.conditions())),
             false => questions::limits(registry, &self.numbers),
         }
@@ -186,10 +189,15 @@ impl Compare {
     }
 
     /// Returns the seeds of all shards together.
-    fn whole(&self, has_library: bool) -> Seeds {
+    fn whole(&self, registry: &Registry) -> Seeds {
+        // Beside a library, a simulated lock still needs its own seeds for its column of the table.
+        let is_slow = match self.scenarios.is_empty() {
+            true => library::only_in(registry),
+            false => library::any_in(registry),
+        };
         match self.seeds {
             Some(count) => Seeds::all(self.first_seed, count),
-            None if has_library => Seeds::all(self.first_seed, library::DEFAULT_SEEDS),
+            None if is_slow => Seeds::all(self.first_seed, library::DEFAULT_SEEDS),
             // A shard cannot know which verdicts are uncertain in the others.
             None if self.scenarios.is_empty() && self.shard.is_none() => {
                 Seeds::while_in_doubt(self.first_seed)

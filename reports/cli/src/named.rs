@@ -65,17 +65,8 @@ pub(super) fn scenarios(
     registry: &Registry,
 ) -> Result<(Vec<Scenario>, ReplayCommands), CliError> {
     let mut calls = ReplayCommands::default();
-    if names.is_empty() && library::any_in(registry) {
-        let of_table = crate::questions::scenarios(registry).into_iter().map(|it| it.name);
-        let names = library::STANDARD_SCENARIOS.map(str::to_owned).into_iter().chain(of_table);
-        return scenarios(&Vec::from_iter(names), registry);
-    }
     if names.is_empty() {
-        let dangers = [false, true].into_iter().flat_map(usual_dangers);
-        let all = built_in_scenarios(registry).into_iter();
-        let all = all.chain(dangers.map(|danger| danger.scenario));
-        let all = all.map(|scenario| budgeted(scenario, registry));
-        return Ok((all.collect::<Result<_, _>>()?, calls));
+        return Ok((default_scenarios(registry)?, calls));
     }
     let mut chosen: Vec<Scenario> = Vec::new();
     for name in names {
@@ -90,6 +81,24 @@ pub(super) fn scenarios(
         }
     }
     Ok((chosen, calls))
+}
+
+/// Returns the scenarios that any of these locks runs by default.
+fn default_scenarios(registry: &Registry) -> Result<Vec<Scenario>, CliError> {
+    let standard = if library::any_in(registry) { &library::STANDARD_SCENARIOS[..] } else { &[] };
+    let standard = standard.iter().map(|it| scenario(it, registry, &mut ReplayCommands::default()));
+    let mut all = standard.collect::<Result<Vec<_>, _>>()?;
+    let dangers = [false, true].into_iter().flat_map(usual_dangers).map(|danger| danger.scenario);
+    let others = match library::only_in(registry) {
+        true => crate::questions::scenarios(registry),
+        false => built_in_scenarios(registry).into_iter().chain(dangers).collect(),
+    };
+    for scenario in others {
+        if all.iter().all(|known| known.name != scenario.name) {
+            all.push(budgeted(scenario, registry)?);
+        }
+    }
+    Ok(all)
 }
 
 /// Returns the catalogue, and the scenarios of the table that `compare` prints.

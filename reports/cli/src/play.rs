@@ -1,6 +1,7 @@
 //! Runs a suite with a progress bar and Ctrl-C handling.
 
 use super::error::CliError;
+use super::named::library;
 use super::stop::{runs_are_made, stop_runs_on_ctrl_c};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use locklab_formats::report::Seeds;
@@ -8,6 +9,7 @@ use locklab_formats::terminal::is_watched;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::suite::{Comparison, Suite, SuiteProgress};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
@@ -20,19 +22,22 @@ pub(super) fn play(
 ) -> Result<Comparison, CliError> {
     let stop = Arc::new(AtomicBool::new(false));
     stop_runs_on_ctrl_c(&stop)?;
-    Ok(run_until(&stop, registry, scenarios, seeds, quiet))
+    Ok(run_suite(&stop, suite(registry, scenarios, seeds), quiet))
 }
 
-/// Like [`play`], for a caller that has already installed the Ctrl-C handler that sets `stop`.
-pub(super) fn run_until(
-    stop: &AtomicBool,
-    registry: &Registry,
-    scenarios: &[Scenario],
+/// Locks, each with a scenario.
+pub(super) type Pairs = BTreeSet<(String, String)>;
+
+/// Returns a suite on these seeds. If their number depends on the results, a library gets a fixed
+/// number instead, because its runs are slow.
+pub(super) fn suite<'a>(
+    registry: &'a Registry,
+    scenarios: &'a [Scenario],
     seeds: Seeds,
-    quiet: bool,
-) -> Comparison {
-    let suite = Suite::new(registry, scenarios, seeds.first..seeds.first + seeds.count);
-    run_suite(stop, suite.while_in_doubt(seeds.at_least), quiet)
+) -> Suite<'a> {
+    Suite::new(registry, scenarios, seeds.first..seeds.first + seeds.count)
+        .while_in_doubt(seeds.at_least)
+        .with_fixed_seeds(|lock| library::is_library(lock).then_some(library::DEFAULT_SEEDS))
 }
 
 /// Runs a suite until `stop` is set.

@@ -3,6 +3,7 @@
 use crate::error::CliError;
 use crate::named::{self, library};
 use crate::own_numbers::OwnNumberOptions;
+use crate::play::Pairs;
 use locklab_formats::ReplayCommands;
 use locklab_formats::advice::LimitTable;
 use locklab_formats::outcomes::Answer;
@@ -11,7 +12,7 @@ use locklab_formats::terminal::many;
 use locklab_protocols::contract::Fencing;
 use locklab_scenarios::catalogue::guests::MAX_COMPARED;
 use locklab_scenarios::program;
-use locklab_scenarios::questions::{self, COST, Question};
+use locklab_scenarios::questions::{self, COST, Case, Question};
 use locklab_scenarios::registry::{RegisteredLock, Registry};
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::story::span;
@@ -34,31 +35,58 @@ pub(super) fn scenarios(locks: &Registry) -> Vec<Scenario> {
 }
 
 fn scenarios_of(question: Question, locks: &Registry) -> impl Iterator<Item = Scenario> {
-    let has_library = library::any_in(locks);
-    let has_tokens =
-        locks.entries().iter().any(|it| it.build(&Scenario::default()).semantics().fenced);
-    let cases = question.cases(None).into_iter().filter(move |case| case.is_basic || !has_library);
-    cases.map(|case| case.scenario).filter(move |it| has_tokens || it.fencing == Fencing::None)
+    let cases = question.cases(None).into_iter();
+    let cases = cases.filter(|case| locks.entries().iter().any(|lock| runs_case(lock, case)));
+    cases.map(|case| case.scenario)
 }
 
-/// Measures the limits of these locks at the worst timing; `None` if one is a real library.
+/// Returns false for a case that needs tokens which the lock lacks, or that is too slow for it.
+fn runs_case(lock: &RegisteredLock, case: &Case) -> bool {
+    (case.is_basic || !library::is_library(lock.name()))
+        && (case.scenario.fencing == Fencing::None
+            || lock.build(&Scenario::default()).semantics().fenced)
+}
+
+/// Selects each lock's share of the default scenarios. It does not depend on the other locks.
+pub(super) fn default_pairs(
+    locks: &Registry,
+    scenarios: &[Scenario],
+    calls: &ReplayCommands,
+) -> Pairs {
+    let cases = Vec::from_iter(Question::ALL.into_iter().flat_map(|it| it.cases(None)));
+    let mut pairs = Pairs::new();
+    for scenario in scenarios {
+        let name = calls.call(&scenario.name);
+        let case = cases.iter().find(|case| case.scenario.name == name);
+        let is_standard = name == COST || library::STANDARD_SCENARIOS.contains(&&*name);
+        let locks = locks.entries().iter().filter(|lock| match case {
+            Some(case) => runs_case(lock, case),
+            None => is_standard || !library::is_library(lock.name()),
+        });
+        pairs.extend(locks.map(|lock| (lock.name().to_owned(), scenario.name.clone())));
+    }
+    pairs
+}
+
+/// Measures the limits of the simulated locks at the worst timing; `None` if there are none.
 pub(super) fn limits(locks: &Registry, overrides: &OwnNumberOptions) -> Option<LimitTable> {
-    let entries = locks.names().into_iter().map(|name| program::locks().entry(name).ok());
-    Some(LimitTable::measure(&entries.collect::<Option<Vec<_>>>()?, &overrides.conditions()))
+    let entries = locks.names().into_iter().filter_map(|name| program::locks().entry(name).ok());
+    let entries = Vec::from_iter(entries);
+    (!entries.is_empty()).then(|| LimitTable::measure(&entries, &overrides.conditions()))
 }
 
 /// Begins the description of each lock in a report with its configuration.
 pub(super) fn state_configurations(report: &mut Report, locks: &Registry, lease: Option<Duration>) {
-    let has_servers_row = !library::any_in(locks);
     for (described, lock) in report.protocols.iter_mut().zip(locks.entries()) {
-        let configuration = configuration(lock, lease, has_servers_row);
+        let configuration = configuration(lock, lease);
         described.about = format!("{configuration}; {}", described.about);
     }
 }
 
-fn configuration(entry: &RegisteredLock, lease: Option<Duration>, has_servers_row: bool) -> String {
+fn configuration(entry: &RegisteredLock, lease: Option<Duration>) -> String {
     let lock = entry.build(&Scenario::default());
-    let servers = (!has_servers_row).then(|| many(lock.servers(), "server"));
+    // The row of servers comes from the limits, which a library does not have.
+    let servers = library::is_library(entry.name()).then(|| many(lock.servers(), "server"));
     let kind = if lock.semantics().renews { "renewed" } else { "fixed" };
     let lease = match entry.default_lease().map(|default| lease.unwrap_or(default)) {
         Some(lease) => format!("{kind} {} lease", span(lease)),

@@ -4,6 +4,9 @@
 
 mod starts;
 
+use locklab::report::Report;
+use locklab::scenarios::questions::Question;
+use locklab_formats::outcomes::{Answer, Safety};
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -231,6 +234,26 @@ fn shards_merge_into_the_whole_and_the_gate_repeats_it() {
     project.run("gate --baseline baseline.json --json whole.json --update", 0);
     assert_contains(&project.run("gate --baseline baseline.json", 2), &["--adapter PATH"]);
     project.run("gate --baseline baseline.json --adapter small", 0);
+}
+
+#[test]
+fn a_column_is_the_same_beside_a_library_and_the_gate_repeats_both() {
+    let project = Project::plain();
+    let report = |locks: &str, file: &str, code| {
+        project.run(&format!("compare {locks} --json {file}"), code);
+        Report::from_json(&project.read(file)).unwrap()
+    };
+    let (alone, both) = (report("ttl", "ttl.json", 0), report("ttl --adapter small", "r.json", 1));
+    for question in Question::ALL {
+        assert_eq!(Answer::of(&both, "ttl", question), Answer::of(&alone, "ttl", question));
+    }
+    assert_eq!(Answer::of(&both, "ttl", Question::HolderCrashes).unfenced.0, Safety::Safe);
+    let of_library = Vec::from_iter(both.measures.iter().filter(|row| row.protocol != "ttl"));
+    assert!(of_library.len() < 40 && of_library.iter().all(|row| row.runs == 5));
+
+    project.run("gate --baseline baseline.json --report r.json --update", 0);
+    let page = project.run("gate --baseline baseline.json --adapter small", 0);
+    assert_contains(&page, &["0 regressions, 0 other changes"]);
 }
 
 #[test]

@@ -66,6 +66,7 @@ pub struct Suite<'a> {
     scenarios: &'a [Scenario],
     seeds: Range<u64>,
     at_least: Option<u64>,
+    fixed_seeds: fn(&str) -> Option<u64>,
     weighty: fn(&Cell) -> bool,
     shard: (usize, usize),
     witnesses: bool,
@@ -96,6 +97,7 @@ impl<'a> Suite<'a> {
             scenarios,
             seeds,
             at_least,
+            fixed_seeds: |_| None,
             weighty: |_| false,
             shard,
             witnesses,
@@ -124,6 +126,15 @@ impl<'a> Suite<'a> {
     #[must_use]
     pub fn while_in_doubt(mut self, at_least: Option<u64>) -> Self {
         self.at_least = at_least;
+        self
+    }
+
+    /// Exempts locks, by name, from [`while_in_doubt`](Self::while_in_doubt). Each gets the given
+    /// number of seeds, whatever its results are.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_fixed_seeds(mut self, count: fn(&str) -> Option<u64>) -> Self {
+        self.fixed_seeds = count;
         self
     }
 
@@ -165,18 +176,20 @@ impl<'a> Suite<'a> {
             stop,
         };
         let go_on = |pair: &mut PlayedPair<'_>, until: u64| {
-            let seeds = pair.next..until.max(pair.next);
+            let seeds = pair.next..until.min(pair.end).max(pair.next);
             runner.total.fetch_add(seeds.end - seeds.start, Ordering::Relaxed);
             pair.next = seeds.end;
             pair.add(runner.play(pair.lock.as_ref(), pair.scenario, seeds));
         };
         let meet = |(scenario, lock): (&'a Scenario, Box<dyn AnyLock>)| {
             let totals = runner.play(lock.as_ref(), scenario, start..begin);
-            let mut pair = PlayedPair::of(scenario, lock, totals, begin);
+            let fixed = self.at_least.and((self.fixed_seeds)(lock.name())).map(first);
+            let mut pair = PlayedPair::of(scenario, lock, totals, begin..fixed.unwrap_or(end));
             if begin < end && pair.cells.iter().any(|cell| is_open(cell) && (self.weighty)(cell)) {
                 go_on(&mut pair, first(CLOSELY));
             }
-            if begin < end && (!pair.is_clear() || questions::contains(&scenario.name)) {
+            let needs_all = fixed.is_some() || questions::contains(&scenario.name);
+            if begin < end && (needs_all || !pair.is_clear()) {
                 go_on(&mut pair, end);
             }
             pair
@@ -186,7 +199,7 @@ impl<'a> Suite<'a> {
         let looks =
             if self.scenarios.iter().any(|it| questions::contains(&it.name)) { 0 } else { LOOKS };
         for _ in 0..looks {
-            let likeliest = likeliest_to_break(&met, end);
+            let likeliest = likeliest_to_break(&met);
             if begin >= end || likeliest.is_empty() {
                 break;
             }
@@ -261,13 +274,20 @@ struct PlayedPair<'a> {
     cells: Vec<Cell>,
     /// The first seed that it was not run with.
     next: u64,
+    /// The seed after the last one that it may get.
+    end: u64,
 }
 
 impl<'a> PlayedPair<'a> {
-    fn of(scenario: &'a Scenario, lock: Box<dyn AnyLock>, totals: Totals, next: u64) -> Self {
+    fn of(
+        scenario: &'a Scenario,
+        lock: Box<dyn AnyLock>,
+        totals: Totals,
+        left: Range<u64>,
+    ) -> Self {
         let expectations = Expectations::of(lock.as_ref(), scenario);
         let cells = judge(&expectations, &totals);
-        Self { scenario, lock, expectations, totals, cells, next }
+        Self { scenario, lock, expectations, totals, cells, next: left.start, end: left.end }
     }
 
     fn add(&mut self, more: Totals) {
@@ -306,7 +326,7 @@ fn is_open(cell: &Cell) -> bool {
 /// Returns the places of pairs in which a lock held something that it does not promise and broke nowhere yet: a few runs are
 /// too few to say that it holds. Of those of a lock and a guarantee only the one in whose scenario most others broke it, of
 /// those that were not run with all seeds.
-fn likeliest_to_break(pairs: &[PlayedPair<'_>], end: u64) -> BTreeSet<usize> {
+fn likeliest_to_break(pairs: &[PlayedPair<'_>]) -> BTreeSet<usize> {
     let all = || {
         pairs.iter().enumerate().flat_map(|(at, pair)| pair.cells.iter().map(move |one| (at, one)))
     };
@@ -319,7 +339,7 @@ fn likeliest_to_break(pairs: &[PlayedPair<'_>], end: u64) -> BTreeSet<usize> {
     let mut likeliest: BTreeMap<(&str, Guarantee), (usize, Reverse<usize>)> = BTreeMap::new();
     for (at, cell) in all() {
         let lock = (&*cell.protocol, cell.guarantee);
-        if is_open(cell) && pairs[at].next < end && !broke.contains(&lock) {
+        if is_open(cell) && pairs[at].next < pairs[at].end && !broke.contains(&lock) {
             let count = breakers.get(&(&*cell.scenario, cell.guarantee)).copied().unwrap_or(0);
             let this = (count, Reverse(at));
             let best = likeliest.entry(lock).or_insert(this);

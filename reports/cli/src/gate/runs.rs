@@ -2,7 +2,8 @@
 
 use crate::error::CliError;
 use crate::named::{self, library};
-use crate::{note, output, play};
+use crate::play::{self, Pairs};
+use crate::{note, output, questions};
 use locklab_formats::ReplayCommands;
 use locklab_formats::gate::{Baseline, suspects};
 use locklab_formats::report::{Report, ReportContext, Seeds};
@@ -11,14 +12,10 @@ use locklab_scenarios::program;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::suite::{Comparison, Suite};
-use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
 
 /// The number of runs after which a simulated lock is no longer suspected.
 const MAX_RUNS: u64 = 60;
-
-/// Locks, each with a scenario.
-type Pairs = BTreeSet<(String, String)>;
 
 /// Runs locks for the gate. If `stop` is set, its results are incomplete.
 pub(super) struct Runner<'a> {
@@ -43,14 +40,19 @@ impl Runner<'_> {
             scenarios = named::built_in_scenarios(&self.registry);
         }
         let seeds = baseline.map_or(Seeds::while_in_doubt(1), |baseline| baseline.seeds);
-        let found = play::run_until(self.stop, &self.registry, &scenarios, seeds, self.quiet);
+        let mut pairs = questions::default_pairs(&self.registry, &scenarios, &calls);
+        let recorded = baseline.iter().flat_map(|baseline| &baseline.pairs);
+        pairs.extend(recorded.map(|pair| (pair.protocol.clone(), pair.scenario.clone())));
+        let suite = play::suite(&self.registry, &scenarios, seeds).only_pairs(&pairs);
+        let found = play::run_suite(self.stop, suite, self.quiet);
         self.report(&found, &scenarios, seeds, &calls)
     }
 
     /// Runs all of the report's seeds on the pairs that stopped early. The old code cannot be rerun
     /// later, so the runs of a baseline limit what any gate can show.
     pub(super) fn complete(&self, report: &mut Report) -> Result<(), CliError> {
-        let all = report.measures.iter().map(|row| (row.protocol.clone(), row.scenario.clone()));
+        let simulated = report.measures.iter().filter(|row| !library::is_library(&row.protocol));
+        let all = simulated.map(|row| (row.protocol.clone(), row.scenario.clone()));
         let (all, runs) = (all.collect(), report.seeds.count);
         self.extend(report, &all, runs, "for the baseline").map(drop)
     }

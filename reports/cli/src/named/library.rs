@@ -71,6 +71,11 @@ pub(crate) fn any_in(registry: &Registry) -> bool {
     registry.names().into_iter().any(is_library)
 }
 
+/// Returns true if there are libraries and no other locks.
+pub(crate) fn only_in(registry: &Registry) -> bool {
+    any_in(registry) && registry.names().into_iter().all(is_library)
+}
+
 /// The default number of runs for shrinking a failure of this lock.
 pub(crate) fn shrink_runs(lock: &str) -> u64 {
     if is_library(lock) { SHRINK_RUNS } else { USUAL_RUNS }
