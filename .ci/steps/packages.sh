@@ -31,6 +31,9 @@ check_python() {
     (cd scenarios/library-bugs && ruff check --no-cache && ruff format --no-cache --check)
     ruff check --no-cache --config scenarios/library-bugs/ruff.toml reports/tests/machines
     ruff check --no-cache --line-length 120 --select ANN,B,E,F,I,UP scenarios/adapters/{nats-kv,pymongo,tooz}
+    ruff check --no-cache --line-length 120 --select ANN,B,E,F,I,UP models/proofs
+    ruff format --no-cache --line-length 120 --check models/proofs
+    mypy --strict --cache-dir "$scratch/mypy" models/proofs/prove.py
     mypy --strict --cache-dir "$scratch/mypy" scenarios/library-bugs/{run,clusters}.py "$kits"/python/locklab_{adapter,sources}.py
     MYPYPATH=$kits/python mypy --strict --cache-dir "$scratch/mypy" scenarios/library-bugs/seeded
     pip install --quiet nats-py==2.17.0 pymongo==4.20.3 tooz==9.2.0

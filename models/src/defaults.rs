@@ -81,7 +81,11 @@ pub fn walk_steps(
 
 /// Restricts a model to the lock's promises; `None` if nothing remains to be checked.
 fn within_promises(mut model: ModelConfig<Erased>) -> Option<ModelConfig<Erased>> {
-    let promises = model.setting.protocol.promises();
+    let mut promises = model.setting.protocol.promises();
+    // A server follows its specification under any fault.
+    if model.setting.protocol.specification().is_some() {
+        promises.push(Promise::of(Guarantee::Agreement, []));
+    }
     let of = |guarantee: Guarantee| -> Vec<&Promise> {
         // Without time, `lease-kept` is mutual exclusion among clients whose leases have not expired.
         let promised =

@@ -133,7 +133,7 @@ pub(crate) mod scripted;
 mod server_view;
 mod session_event;
 #[doc(hidden)]
-pub mod step_rules;
+pub mod specification;
 
 pub use effects::{Effect, EffectList, Effects, Span, TimerExpiry};
 pub(crate) use erased::TypedServers;

@@ -22,6 +22,7 @@ mod products;
 mod properties;
 mod raft_random;
 mod recorded_run;
+mod refinement;
 mod schedule;
 mod search;
 mod shrink;

@@ -1,12 +1,14 @@
 //! Two-phase commit under random faults: every promise, in every run that keeps its assumptions.
 //!
+//! Every step of a server is also checked against the specification.
+//!
 //! Each seed draws a cluster, a workload and a plan from the whole vocabulary of faults (whole
 //! kinds of it switched off: swarm testing), for one of the policies. `LOCKLAB_RUNS=20000` makes
 //! it long, and `--nocapture` shows what bit.
 
 mod plans;
 
-use locklab_protocols::contract::Guarantee;
+use locklab_protocols::contract::{Erased, Guarantee};
 use locklab_protocols::spec::Verdict;
 use locklab_scenarios::any_lock::AnyLock;
 use locklab_scenarios::promise::inside;
@@ -29,12 +31,13 @@ struct Sum {
 impl Sum {
     fn of(seed: u64) -> Self {
         let (lock, mut scenario) = plans::draw(seed);
-        let mut outcome = lock.run(&scenario, seed, Recording::Nothing);
+        let checked = Erased::new(lock).checking_steps();
+        let mut outcome = checked.run(&scenario, seed, Recording::Nothing);
         // A fault that found nobody to bite leaves the run unexercised: it is taken out.
         if outcome.bites.iter().any(|bites| bites.count == 0) {
             let mut bites = outcome.bites.iter();
             scenario.faults.retain(|_| bites.next().is_some_and(|bites| bites.count > 0));
-            outcome = lock.run(&scenario, seed, Recording::Nothing);
+            outcome = checked.run(&scenario, seed, Recording::Nothing);
         }
         let mut sum = Self { runs: 1, ..Self::default() };
         for (guarantee, verdict) in &outcome.verdicts {

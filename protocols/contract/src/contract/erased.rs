@@ -19,6 +19,7 @@ use super::node::{Disk, Node};
 use super::portable::Portable;
 use super::promise::Promise;
 use super::protocol::{AgreementResult, Protocol, Role, Semantics, ServerStates, Servers};
+use super::specification::{RECOVERY_RULE, Specification};
 use crate::application::Scheduler;
 use crate::id::{ClientId, LockId, NodeId, Owner, ServerId};
 use node::RuleCheck;
@@ -70,6 +71,8 @@ trait AnyProtocol: Any + Debug + Send + Sync {
         by: ServerId,
         facts: &mut Facts,
     ) -> AgreementResult;
+    fn specification(&self) -> Option<Specification>;
+    fn is_recovered(&self, server: &ErasedNode, disk: &ErasedDisk) -> bool;
     fn semantics(&self) -> Semantics;
     fn scheduler(&self) -> Scheduler;
     fn takes_sets(&self) -> bool;
@@ -173,6 +176,14 @@ impl<P: Portable> AnyProtocol for P {
         Protocol::agreement(self, Servers::of_states(&TypedServers(servers)), by, facts)
     }
 
+    fn specification(&self) -> Option<Specification> {
+        Protocol::specification(self)
+    }
+
+    fn is_recovered(&self, server: &ErasedNode, disk: &ErasedDisk) -> bool {
+        disk.typed(|disk| server.typed::<P::Server>().is_recovered_from(disk))
+    }
+
     fn semantics(&self) -> Semantics {
         Protocol::semantics(self)
     }
@@ -253,11 +264,12 @@ impl Erased {
         Self { usual: Arc::new(protocol), own: BTreeMap::new(), name: None, rules: RuleCheck::Off }
     }
 
-    /// Checks each step of its servers against their [rules](super::step_rules).
+    /// Checks each step of its servers against their [specification](super::specification), if they have one.
     #[doc(hidden)]
     #[must_use]
     pub fn checking_steps(self) -> Self {
-        Self { rules: RuleCheck::Followed, ..self }
+        let rules = self.usual.specification().map_or(RuleCheck::Off, |_| RuleCheck::Followed);
+        Self { rules, ..self }
     }
 
     /// Renames the protocol, for example after the product that it models.
@@ -353,7 +365,12 @@ impl Protocol for Erased {
                 own.usual.register_client(client, &mut server);
             }
         }
-        server.1 = self.rules;
+        server.1 = match self.rules {
+            RuleCheck::Followed if !self.usual.is_recovered(&server, disk) => {
+                RuleCheck::Broken(RECOVERY_RULE)
+            }
+            rules => rules,
+        };
         server
     }
 
@@ -399,8 +416,17 @@ impl Protocol for Erased {
             Some(RuleCheck::Broken(rule)) => {
                 AgreementResult::Broken(format!("a step of {by} breaks the rule that {rule}"))
             }
-            _ => self.usual.agreement(servers, by, facts),
+            rules => match self.usual.agreement(servers, by, facts) {
+                AgreementResult::NothingToAgree if rules == Some(RuleCheck::Followed) => {
+                    AgreementResult::Kept
+                }
+                result => result,
+            },
         }
+    }
+
+    fn specification(&self) -> Option<Specification> {
+        self.usual.specification()
     }
 
     fn semantics(&self) -> Semantics {

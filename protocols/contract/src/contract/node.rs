@@ -20,10 +20,6 @@ pub trait Node: Clone + Eq + Hash + Debug + Send + Sync + 'static {
     /// The state that survives a crash; `()` for a node without persistent state.
     type Disk: Disk;
 
-    /// The rules that the model checker applies to each step of a server.
-    #[doc(hidden)]
-    const STEP_RULES: &'static [super::step_rules::StepRule<Self>] = &[];
-
     /// Handles one input and appends the resulting effects, in order.
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>);
 
@@ -54,6 +50,18 @@ pub trait Node: Clone + Eq + Hash + Debug + Send + Sync + 'static {
     fn operated(&self, act: OperatorAct) -> Vec<(NodeId, Self::Message)> {
         let _ = act;
         Vec::new()
+    }
+
+    /// Returns the first rule of the server's [specification](super::specification) that a step breaks.
+    #[doc(hidden)]
+    fn broken_rule(_: &super::specification::Step<'_, Self>) -> Option<&'static str> {
+        None
+    }
+
+    /// Returns false if a server that was just created from this disk does not match it.
+    #[doc(hidden)]
+    fn is_recovered_from(&self, _: &Self::Disk) -> bool {
+        true
     }
 }
 

@@ -120,6 +120,13 @@ pub trait Protocol: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static {
         AgreementResult::NothingToAgree
     }
 
+    /// Returns `None` unless the servers follow a [specification](super::specification) with these
+    /// settings.
+    #[doc(hidden)]
+    fn specification(&self) -> Option<super::specification::Specification> {
+        None
+    }
+
     /// Returns the sequential lock that histories are checked against.
     fn semantics(&self) -> Semantics {
         Semantics::default()

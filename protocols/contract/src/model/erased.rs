@@ -1,7 +1,7 @@
 //! Model configurations for type-erased protocols.
 
 use super::{Landmark, ModelConfig, Prelude, PreludeStep, StateConstraint, TimedConfig};
-use crate::contract::{Erased, Node, Portable, Servers, TypedServers, Value};
+use crate::contract::{Erased, Guarantee, Node, Portable, Servers, TypedServers, Value};
 use crate::system::{SystemConfig, SystemTimer, TimerOf};
 use std::sync::Arc;
 
@@ -10,8 +10,10 @@ impl<P: Portable> ModelConfig<P> {
     pub fn erased(&self) -> ModelConfig<Erased> {
         let Self { setting, servers, bounds, constraint, prelude, alike, readings, .. } = self;
         let SystemConfig { protocol, clients, workload, fencing } = setting;
+        let protocol = Erased::new(protocol.clone());
+        let checks_steps = self.watch.contains(&Guarantee::Agreement);
         let setting = SystemConfig {
-            protocol: Erased::new(protocol.clone()).checking_steps(),
+            protocol: if checks_steps { protocol.checking_steps() } else { protocol },
             clients: *clients,
             workload: workload.clone(),
             fencing: *fencing,

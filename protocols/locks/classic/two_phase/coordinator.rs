@@ -26,26 +26,26 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct VotingRound {
     request: TwoPhaseRequest,
     age: Age,
-    locks: Vec<LockId>,
+    pub(super) locks: Vec<LockId>,
     /// The newest copy of the request that has arrived.
     copy: u32,
     /// The participants that were asked to prepare.
     asked: BTreeSet<ServerId>,
     /// The participants that voted yes, each with the tokens that it proposed.
-    yes: BTreeMap<ServerId, Tokens>,
+    pub(super) yes: BTreeMap<ServerId, Tokens>,
 }
 
 /// A coordinator, which decides on attempts.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Coordinator {
-    settings: TwoPhaseSettings,
+    pub(super) settings: TwoPhaseSettings,
     /// The attempt that began last; before the first one, an attempt with the number 0.
     last: AttemptId,
-    voting: BTreeMap<AttemptId, VotingRound>,
+    pub(super) voting: BTreeMap<AttemptId, VotingRound>,
     log: CoordinatorLog,
     /// For each commit of the log, the participants that have not acknowledged it.
-    unacknowledged: BTreeMap<AttemptId, BTreeSet<ServerId>>,
-    requests: Requests,
+    pub(super) unacknowledged: BTreeMap<AttemptId, BTreeSet<ServerId>>,
+    pub(super) requests: Requests,
     /// The newest age that any client has sent.
     newest: u64,
 }

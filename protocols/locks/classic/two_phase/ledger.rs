@@ -49,7 +49,7 @@ pub struct Ledger {
     holds: BTreeMap<LockId, ParticipantHold>,
     /// The largest token of each lock that was ever proposed or committed. It is never used again,
     /// not even after an abort.
-    tokens: Tokens,
+    pub(super) tokens: Tokens,
 }
 
 /// A write to the ledger.

@@ -74,6 +74,7 @@ mod effects;
 mod ledger;
 mod log;
 mod protocol;
+mod refinement;
 mod server;
 mod settings;
 #[cfg(test)]

@@ -30,8 +30,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A participant, which guards locks.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Participant {
-    settings: TwoPhaseSettings,
-    me: ServerId,
+    pub(super) settings: TwoPhaseSettings,
+    pub(super) me: ServerId,
     life: Incarnation,
     ledger: Ledger,
     /// The attempts that wait for a lock, in the order of their arrival.

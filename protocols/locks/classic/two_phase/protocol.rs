@@ -6,6 +6,7 @@ use super::message::TwoPhaseMessage;
 use super::models;
 use super::server::{ServerDisk, TwoPhaseServer};
 use super::settings::{ConflictPolicy, TwoPhaseSettings};
+use locklab_contract::contract::specification::Specification;
 use locklab_contract::family::{Draw, DrawnValues, Family, ListedLock};
 use locklab_contract::margin::check_validity;
 use locklab_contract::model::{ModelConfig, ModelSize};
@@ -178,6 +179,10 @@ impl Protocol for TwoPhase {
         facts: &mut Facts,
     ) -> AgreementResult {
         agreement::look(&self.settings, servers, stepped, facts)
+    }
+
+    fn specification(&self) -> Option<Specification> {
+        Some(Specification::Proved)
     }
 
     fn configured_lease(&self) -> Option<Duration> {

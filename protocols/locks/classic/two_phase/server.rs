@@ -7,6 +7,7 @@ use super::log::CoordinatorLog;
 use super::message::{Decision, TwoPhaseMessage};
 use super::participant::Participant;
 use super::settings::TwoPhaseSettings;
+use locklab_contract::contract::specification::Step;
 use locklab_contract::contract::{Disk, Effects, Input, InputOf, Node};
 use locklab_contract::id::{NodeId, ServerId};
 use serde::{Deserialize, Serialize};
@@ -23,8 +24,8 @@ pub enum TwoPhaseServer {
 /// The disk of a server, of which each role uses its own part.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct ServerDisk {
-    log: CoordinatorLog,
-    ledger: Ledger,
+    pub(super) log: CoordinatorLog,
+    pub(super) ledger: Ledger,
 }
 
 impl ServerDisk {
@@ -55,6 +56,14 @@ impl TwoPhaseServer {
         }
     }
 
+    /// Returns its settings and its id.
+    pub(super) fn identity(&self) -> (&TwoPhaseSettings, ServerId) {
+        match self {
+            Self::Coordinator(it) => (&it.settings, it.last().coordinator),
+            Self::Participant(it) => (&it.settings, it.me),
+        }
+    }
+
     /// Returns the coordinator, if the server is one.
     pub fn as_coordinator(&self) -> Option<&Coordinator> {
         match self {
@@ -82,6 +91,14 @@ impl Node for TwoPhaseServer {
             Self::Coordinator(coordinator) => step_coordinator(coordinator, input, fx),
             Self::Participant(participant) => step_participant(participant, input, fx),
         }
+    }
+
+    fn broken_rule(step: &Step<'_, Self>) -> Option<&'static str> {
+        super::refinement::broken_rule(step)
+    }
+
+    fn is_recovered_from(&self, disk: &ServerDisk) -> bool {
+        super::refinement::is_recovered(self, disk)
     }
 }
 

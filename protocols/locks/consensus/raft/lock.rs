@@ -75,8 +75,8 @@ mod node_settings;
 mod overload;
 mod promises;
 mod read;
+mod refinement;
 mod replication;
-mod rules;
 mod server;
 pub mod service;
 mod settings;
@@ -97,6 +97,7 @@ pub use settings::RaftSettings;
 pub use state::{AnswerRecord, IncomingSnapshot, Leader, OutgoingSnapshot, Progress, Read, State};
 
 use lock_table::Operation;
+use locklab_contract::contract::specification::Specification;
 use locklab_contract::contract::{
     AgreementResult, Facts, Mode, Promise, Protocol, Role, Semantics, Servers, Side,
 };
@@ -341,6 +342,10 @@ impl Protocol for Raft {
             keys.extend(["lease", "max_session"]);
         }
         keys
+    }
+
+    fn specification(&self) -> Option<Specification> {
+        Some(refinement::specification(&self.settings))
     }
 
     fn has_account(&self, servers: Servers<'_, Self>) -> bool {

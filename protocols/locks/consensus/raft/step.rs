@@ -3,7 +3,7 @@
 use super::disk::RaftDisk;
 use super::message::RaftMessage;
 use super::server::{Outbox, RaftServer, RaftTimer};
-use locklab_contract::contract::step_rules::StepRule;
+use locklab_contract::contract::specification::Step;
 use locklab_contract::contract::{Effects, Input, InputOf, Node};
 use locklab_contract::id::{ClientId, Incarnation, NodeId, ServerId};
 
@@ -12,7 +12,13 @@ impl Node for RaftServer {
     type Timer = RaftTimer;
     type Disk = RaftDisk;
 
-    const STEP_RULES: &'static [StepRule<Self>] = super::rules::RULES;
+    fn broken_rule(step: &Step<'_, Self>) -> Option<&'static str> {
+        super::refinement::broken_rule(step)
+    }
+
+    fn is_recovered_from(&self, disk: &RaftDisk) -> bool {
+        super::refinement::is_recovered(self, disk)
+    }
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
         let mut out = Outbox::default();

@@ -8,6 +8,7 @@ use super::message::{RedisAnswer, RedisMessage, RedisRequest};
 use super::retransmissions::Retransmissions;
 use super::settings::{RedisSettings, SyncPolicy};
 use super::store::{Store, StoreTimer};
+use locklab_contract::contract::specification::Step;
 use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
@@ -93,6 +94,11 @@ impl Redis {
         Some(self.keys().get(lock)?.value.owner)
     }
 
+    /// Returns the request that waits for a reading of the wall clock.
+    pub(crate) fn pending_request(&self) -> Option<&RedisRequest> {
+        self.asked.as_ref().map(|(_, request)| request)
+    }
+
     fn start(&mut self, incarnation: Incarnation, fx: &mut Effects<Self>) {
         self.store.start(fx);
         if incarnation > Incarnation(1) && self.restart_delay > Duration::ZERO {
@@ -152,6 +158,14 @@ impl Node for Redis {
             Input::Fired(RedisTimer::Return) => self.away = false,
             _ => {}
         }
+    }
+
+    fn broken_rule(step: &Step<'_, Self>) -> Option<&'static str> {
+        crate::ttl::refinement::broken_rule(step)
+    }
+
+    fn is_recovered_from(&self, disk: &Keys) -> bool {
+        self.keys() == disk
     }
 
     fn uses_disk(&self) -> bool {

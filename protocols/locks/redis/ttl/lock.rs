@@ -16,6 +16,7 @@ mod conformance;
 pub mod models;
 pub mod naive;
 pub mod plain;
+pub(crate) mod refinement;
 pub mod silent;
 pub mod watchdog;
 
@@ -25,6 +26,7 @@ use crate::common::keys::Keys;
 use crate::common::message::RedisMessage;
 use crate::common::{Redis, RedisSettings};
 use locklab_contract::contract::Side;
+use locklab_contract::contract::specification::Specification;
 use locklab_contract::family::{CompiledFamily, Draw, Family, ListedLock};
 use locklab_contract::model::{BorderVisitor, ModelConfig, ModelSize};
 use locklab_contract::prelude::*;
@@ -205,6 +207,10 @@ impl Protocol for Ttl {
         };
         let narrowed = promises.into_iter().map(|promise| self.settings.unless_holds_leak(promise));
         narrowed.map(Promise::unless_deleted).collect()
+    }
+
+    fn specification(&self) -> Option<Specification> {
+        refinement::applies_to(self).then_some(Specification::Proved)
     }
 
     fn configured_lease(&self) -> Option<Duration> {

@@ -2,7 +2,7 @@
 
 use crate::common::{RedisClientTimer, RedisSettings, SyncPolicy};
 use crate::ttl::{Policy, Ttl};
-use locklab_contract::contract::{Clock, Fencing, Guarantee};
+use locklab_contract::contract::{Clock, Fencing, Guarantee, Protocol};
 use locklab_contract::goal::Goal;
 use locklab_contract::model::{
     ABOUT_TOKENS, BorderAxes, Bounds, CrashingNodes, FENCING, ModelConfig, ModelSize, TimedBorder,
@@ -33,7 +33,15 @@ pub fn ttl_configs(size: ModelSize) -> Vec<ModelConfig<Ttl>> {
     }
     configs.push(ttl_naive(clients, 1).with_second_tries());
     configs.extend(renewing(clients));
-    configs
+    configs.into_iter().map(checking_steps).collect()
+}
+
+/// Also checks the server's steps, if its specification applies.
+fn checking_steps(config: ModelConfig<Ttl>) -> ModelConfig<Ttl> {
+    match config.setting.protocol.specification() {
+        Some(_) => config.checking(Guarantee::Agreement),
+        None => config,
+    }
 }
 
 /// Returns the configurations of `ttl` with combinations of faults, and with its other settings.

@@ -4,7 +4,8 @@ use super::{CheckVerdict, CheckedConfiguration, THEOREM};
 use crate::terminal::{Terminal, TextStyle, many};
 use locklab_models::ModelCheck;
 use locklab_models::fencing::FencingModel;
-use locklab_protocols::contract::{Fencing, Guarantee};
+use locklab_protocols::contract::specification::Specification;
+use locklab_protocols::contract::{Fencing, Guarantee, Protocol};
 use locklab_protocols::model::{Bounds, CrashingNodes, FENCING};
 use std::collections::BTreeSet;
 
@@ -44,6 +45,8 @@ struct Row {
     restrictions: Vec<&'static str>,
     /// Whether fencing was shown to be safe across a server crash; `None` without servers.
     covers_server_crash: Option<bool>,
+    /// The specification that its servers followed in a search with the default settings.
+    specification: Option<Specification>,
     rank: (Finding, usize, u64),
     states: u64,
 }
@@ -143,6 +146,9 @@ impl FencingTable {
         } else {
             let broken = checked.guarantees.iter().filter(|it| it.verdict == CheckVerdict::Broken);
             row.violated.extend(broken.map(|it| it.guarantee.clone()));
+            if verdict(checked, Guarantee::Agreement) == Some(CheckVerdict::Exhausted) {
+                row.specification = row.specification.or(system.lock.specification());
+            }
         }
         // A variant counts for the lock as a whole only if its result is unexpected.
         if let Some(variant) = subject.variant().filter(|_| checked.is_as_expected()) {
@@ -196,6 +202,7 @@ impl FencingTable {
                 bounds: Default::default(),
                 restrictions: Vec::new(),
                 covers_server_crash: None,
+                specification: None,
                 rank: (Finding::Nothing, 0, 0),
                 states: 0,
             });
@@ -257,6 +264,16 @@ impl Row {
         }
     }
 
+    /// Says what is proved, unless the searches contradict it or did not finish.
+    fn proof(&self) -> Option<String> {
+        let claim = "its specification is proved to issue increasing tokens";
+        match self.specification.filter(|_| self.finding == Finding::Safe)? {
+            Specification::Proved => Some(claim.to_owned()),
+            Specification::ProvedWith(assumption) => Some(format!("with {assumption}, {claim}")),
+            _ => None,
+        }
+    }
+
     fn verdict(&self) -> (&'static str, TextStyle) {
         match (self.finding, self.has_tokens) {
             (_, None) if self.unexpected.is_empty() => ("-", TextStyle::Plain),
@@ -264,6 +281,7 @@ impl Row {
             (Finding::Unknown, _) => ("unknown", TextStyle::Notable),
             (_, Some(false) | None) => ("no tokens", TextStyle::Plain),
             (Finding::Safe, _) if self.lock == THEOREM => ("proved", TextStyle::Good),
+            (Finding::Safe, _) if self.proof().is_some() => ("design proved", TextStyle::Good),
             (Finding::Safe, Some(true)) => ("no violation within bounds", TextStyle::Good),
             (Finding::Nothing, Some(true)) => ("unchecked", TextStyle::Notable),
         }
@@ -281,6 +299,12 @@ impl Row {
 
     fn notes(&self) -> Vec<String> {
         let mut notes = Vec::from_iter(self.notes.iter().map(|it| format!("{}: {it}.", self.lock)));
+        notes.extend(self.proof().map(|proof| {
+            format!(
+                "{}: {proof}. Its servers followed it on every step that was checked.",
+                self.lock
+            )
+        }));
         // The fencing column does not apply to a lock without tokens.
         if self.has_tokens == Some(false) && !self.violated.is_empty() {
             let violated = Vec::from_iter(self.violated.iter().map(String::as_str)).join(", ");

@@ -4,7 +4,7 @@ use super::value::{ErasedChange, ErasedDisk, Value};
 use crate::contract::effects::{EffectList, Effects};
 use crate::contract::node::{Disk, Input, InputOf, Node, OperatorAct};
 use crate::contract::portable::Serializable;
-use crate::contract::step_rules::Step;
+use crate::contract::specification::Step;
 use crate::id::{LockId, NodeId};
 use std::any::{Any, type_name};
 use std::fmt::{self, Debug};
@@ -66,11 +66,10 @@ where
             Input::Drawn(drawn) => Input::Drawn(drawn),
         };
         let mut typed = Effects::<N>::default();
-        let is_checked = *rules == RuleCheck::Followed && !N::STEP_RULES.is_empty();
-        let recorded = is_checked.then(|| (self.clone(), input.clone()));
+        let recorded = (*rules == RuleCheck::Followed).then(|| (self.clone(), input.clone()));
         Node::step(self, input, &mut typed);
         if let Some((before, input)) = recorded
-            && let Some(rule) = Step::new(&before, &input, self, &typed).broken_rule()
+            && let Some(rule) = N::broken_rule(&Step::new(&before, &input, self, &typed))
         {
             *rules = RuleCheck::Broken(rule);
         }

@@ -78,6 +78,8 @@ fn only_an_exhaustive_search_behind_a_full_fence_passes() {
     unfenced.setting.fencing = Fencing::Writes;
     for (configs, breadth, expected) in [
         (vec![safe.clone()], 100_000, "ttl   no violation within bounds "),
+        (vec![safe.clone().checking(Guarantee::Agreement)], 100_000, "ttl   design proved "),
+        (vec![safe.clone().checking(Guarantee::Agreement)], 10, "ttl   unknown "),
         (vec![safe.clone()], 10, "ttl   unknown "),
         (
             vec![

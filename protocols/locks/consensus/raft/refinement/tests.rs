@@ -1,8 +1,8 @@
 //! Each test takes a correct step, and then falsifies its input or its result.
 
 use super::*;
-use crate::raft::log::{LogEntry, Term};
-use crate::raft::message::{Election, RequestVote};
+use crate::raft::log::Term;
+use crate::raft::message::{AppendEntries, Appended, Election, RequestVote, Vote};
 use crate::raft::{Raft, RaftTimer};
 use locklab_contract::prelude::{Effects, InputOf, Node, Protocol};
 use std::sync::Arc;
@@ -19,7 +19,7 @@ impl Taken {
     fn new(before: &RaftServer, input: InputOf<RaftServer>) -> Self {
         let (mut after, mut effects) = (before.clone(), Effects::<RaftServer>::default());
         after.step(input.clone(), &mut effects);
-        assert_eq!(Step::new(before, &input, &after, &effects).broken_rule(), None);
+        assert_eq!(broken_rule(&Step::new(before, &input, &after, &effects)), None);
         Self { before: before.clone(), input, after, effects }
     }
 
@@ -27,7 +27,7 @@ impl Taken {
     fn breaks(&self, rule: &str, falsify: impl FnOnce(&mut Self)) {
         let mut it = self.clone();
         falsify(&mut it);
-        let broken = Step::new(&it.before, &it.input, &it.after, &it.effects).broken_rule();
+        let broken = broken_rule(&Step::new(&it.before, &it.input, &it.after, &it.effects));
         assert!(broken.is_some_and(|broken| broken.contains(rule)), "{broken:?}");
     }
 }

@@ -1,0 +1,194 @@
+//! Evaluates the formulas of an SMT-LIB file on concrete values.
+
+#[cfg(test)]
+mod tests;
+
+/// The value of a term. A member of a declared sort is a number that identifies it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Value {
+    /// Something that the node cannot know, such as an entry that its snapshot has replaced. A
+    /// formula that depends on it is unknown too, and a rule is broken only if it is false.
+    Unknown,
+    /// A truth value.
+    Bool(bool),
+    /// An integer, or a member of a declared sort.
+    Number(u64),
+    /// A constructor of an enumeration.
+    Name(&'static str),
+}
+
+impl From<bool> for Value {
+    fn from(truth: bool) -> Self {
+        Self::Bool(truth)
+    }
+}
+
+impl From<u64> for Value {
+    fn from(number: u64) -> Self {
+        Self::Number(number)
+    }
+}
+
+impl From<&'static str> for Value {
+    fn from(name: &'static str) -> Self {
+        Self::Name(name)
+    }
+}
+
+impl<T: Into<Self>> From<Option<T>> for Value {
+    fn from(known: Option<T>) -> Self {
+        known.map_or(Self::Unknown, Into::into)
+    }
+}
+
+/// Real states in the terms of a specification: the meaning of its declared sorts and functions.
+pub trait Abstraction {
+    /// Returns the members of a sort that a quantifier must try.
+    fn members(&self, sort: &str) -> Vec<u64>;
+
+    /// Applies a declared function or constant.
+    fn apply(&self, function: &str, arguments: &[u64]) -> Value;
+}
+
+#[derive(Debug)]
+pub(super) enum Term {
+    Literal(Value),
+    /// The position of a variable among those of its definition.
+    Variable(usize),
+    Declared(&'static str, Vec<Term>),
+    Defined(usize, Vec<Term>),
+    Not(Box<Term>),
+    And(Vec<Term>),
+    Or(Vec<Term>),
+    IfThenElse(Vec<Term>),
+    /// A relation between each term and the next.
+    Chain(fn(Value, Value) -> bool, Vec<Term>),
+    ForAll(&'static str, Box<Term>),
+}
+
+/// The definitions and the rules of an SMT-LIB file.
+#[derive(Debug)]
+pub struct Formulas {
+    pub(super) definitions: Vec<(&'static str, Term)>,
+    pub(super) rules: Vec<(&'static str, Term)>,
+}
+
+impl Formulas {
+    /// Reads a file. Its rules are its assertions with a `:named` attribute.
+    ///
+    /// # Panics
+    ///
+    /// If the file is malformed.
+    pub fn parse(text: &'static str) -> Self {
+        super::parser::parse(text)
+    }
+
+    /// Returns the name of the first rule that is false.
+    pub fn broken_rule(&self, abstraction: &dyn Abstraction) -> Option<&'static str> {
+        let mut evaluator = Evaluator::new(self, abstraction, &[]);
+        let mut rules = self.rules.iter();
+        rules.find(|(_, rule)| evaluator.value(rule) == Value::Bool(false)).map(|(name, _)| *name)
+    }
+
+    /// Applies a defined function; `None` if there is no such definition.
+    pub fn apply(&self, name: &str, arguments: &[u64], to: &dyn Abstraction) -> Option<Value> {
+        let (_, body) = self.definitions.iter().find(|(defined, _)| *defined == name)?;
+        Some(Evaluator::new(self, to, arguments).value(body))
+    }
+}
+
+struct Evaluator<'a> {
+    formulas: &'a Formulas,
+    abstraction: &'a dyn Abstraction,
+    stack: Vec<Value>,
+    /// The position in `stack` of the first variable of the current definition.
+    frame: usize,
+    /// The values of the definitions without parameters that have been evaluated.
+    constants: Vec<Option<Value>>,
+}
+
+impl<'a> Evaluator<'a> {
+    fn new(formulas: &'a Formulas, abstraction: &'a dyn Abstraction, arguments: &[u64]) -> Self {
+        let mut stack = Vec::with_capacity(32);
+        stack.extend(arguments.iter().copied().map(Value::Number));
+        let constants = vec![None; formulas.definitions.len()];
+        Self { formulas, abstraction, stack, frame: 0, constants }
+    }
+
+    fn value(&mut self, term: &Term) -> Value {
+        match term {
+            Term::Literal(value) => *value,
+            Term::Variable(place) => self.stack[self.frame + place],
+            Term::Declared(name, arguments) => self.declared(name, arguments),
+            Term::Defined(place, arguments) => self.defined(*place, arguments),
+            Term::Not(term) => match self.value(term) {
+                Value::Bool(truth) => Value::Bool(!truth),
+                _ => Value::Unknown,
+            },
+            Term::And(terms) => unless(false, terms.iter().map(|term| self.value(term))),
+            Term::Or(terms) => unless(true, terms.iter().map(|term| self.value(term))),
+            Term::IfThenElse(terms) => match self.value(&terms[0]) {
+                Value::Bool(truth) => self.value(&terms[if truth { 1 } else { 2 }]),
+                _ => Value::Unknown,
+            },
+            Term::Chain(relation, terms) => {
+                let mut left = self.value(&terms[0]);
+                let links = terms[1..].iter().map(|term| {
+                    let right = self.value(term);
+                    let left = std::mem::replace(&mut left, right);
+                    let is_known = left != Value::Unknown && right != Value::Unknown;
+                    is_known.then(|| relation(left, right)).into()
+                });
+                unless(false, links)
+            }
+            Term::ForAll(sort, body) => {
+                let instances = self.abstraction.members(sort).into_iter().map(|member| {
+                    self.stack.push(Value::Number(member));
+                    let value = self.value(body);
+                    self.stack.pop();
+                    value
+                });
+                unless(false, instances)
+            }
+        }
+    }
+
+    fn declared(&mut self, name: &str, arguments: &[Term]) -> Value {
+        let mut numbers = [0; 3];
+        for (number, argument) in numbers.iter_mut().zip(arguments) {
+            let Value::Number(value) = self.value(argument) else { return Value::Unknown };
+            *number = value;
+        }
+        self.abstraction.apply(name, &numbers[..arguments.len()])
+    }
+
+    fn defined(&mut self, place: usize, arguments: &[Term]) -> Value {
+        if let Some(value) = self.constants[place] {
+            return value;
+        }
+        // An argument may bind variables of its own, so none is pushed until all are known.
+        let mut values = [Value::Unknown; 4];
+        for (value, argument) in values.iter_mut().zip(arguments) {
+            *value = self.value(argument);
+        }
+        let caller = std::mem::replace(&mut self.frame, self.stack.len());
+        self.stack.extend(&values[..arguments.len()]);
+        let value = self.value(&self.formulas.definitions[place].1);
+        self.stack.truncate(std::mem::replace(&mut self.frame, caller));
+        self.constants[place] = arguments.is_empty().then_some(value);
+        value
+    }
+}
+
+/// Returns the opposite of `decisive`, unless one of the values is `decisive` or unknown.
+fn unless(decisive: bool, values: impl Iterator<Item = Value>) -> Value {
+    let mut result = Value::Bool(!decisive);
+    for value in values {
+        match value {
+            Value::Bool(truth) if truth == decisive => return value,
+            Value::Bool(_) => {}
+            _ => result = Value::Unknown,
+        }
+    }
+    result
+}

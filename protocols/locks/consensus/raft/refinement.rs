@@ -1,0 +1,193 @@
+//! The steps of the real server in the terms of its specification, `spec.smt2`.
+//!
+//! This only reads states and messages. It calls none of the server's decisions, since those are
+//! what the rules check. An entry that a snapshot has replaced is [unknown](Value::Unknown).
+
+mod messages;
+#[cfg(test)]
+mod tests;
+
+use super::disk::RaftDisk;
+use super::log::{Configuration, Index, LogEntry, Proposal};
+use super::message::RaftMessage;
+use super::server::RaftServer;
+use super::settings::RaftSettings;
+use super::state::State;
+use locklab_contract::contract::Input;
+use locklab_contract::contract::specification::{
+    Abstraction, Formulas, Specification, Step, Value,
+};
+use locklab_contract::id::{NodeId, ServerId};
+use locklab_contract::stable_hash::StableHasher;
+use messages::Message;
+use std::sync::LazyLock;
+
+static RULES: LazyLock<Formulas> = LazyLock::new(|| Formulas::parse(include_str!("spec.smt2")));
+
+// A state or a message has the same number as its log. The messages that are sent follow the input.
+const BEFORE: u64 = 0;
+const AFTER: u64 = 1;
+const INPUT: u64 = 2;
+
+const NOBODY: u64 = 0;
+
+/// The rules for the log apply with any settings, but a product has its own rules for tokens.
+pub(super) fn specification(settings: &RaftSettings) -> Specification {
+    match has_index_tokens(settings) {
+        true => Specification::ProvedWith("fixed membership"),
+        false => Specification::Checked,
+    }
+}
+
+fn has_index_tokens(settings: &RaftSettings) -> bool {
+    settings.service == RaftSettings::default().service && !settings.counter
+}
+
+/// Returns the first rule that a step breaks.
+pub(super) fn broken_rule(step: &Step<'_, RaftServer>) -> Option<&'static str> {
+    let input = match step.input {
+        Input::Message { from: NodeId::Server(from), body } => Message::of(*from, body),
+        _ => None,
+    };
+    let sent = step.sent().into_iter().filter_map(|(to, body)| match to {
+        NodeId::Server(to) => Message::of(to, body),
+        _ => None,
+    });
+    let messages = [input.unwrap_or(Message::NONE)].into_iter().chain(sent).collect();
+    RULES.broken_rule(&View { step, messages, tokens: new_tokens(step) })
+}
+
+/// Returns true if a new server has the persistent state of this disk, and no other knowledge.
+pub(super) fn is_recovered(server: &RaftServer, disk: &RaftDisk) -> bool {
+    let snapshot = disk.snapshot.as_deref();
+    server.kept == *disk
+        && matches!(server.state, State::Follower { .. })
+        && server.commit_index == snapshot.map(|it| it.last.index).unwrap_or_default()
+        && snapshot.map_or(server.table.is_empty(), |snapshot| snapshot.table == server.table)
+}
+
+/// Returns the tokens of the grants that a step makes by applying entries.
+fn new_tokens(Step { before, input, after, .. }: &Step<'_, RaftServer>) -> Vec<u64> {
+    let is_snapshot = matches!(input, Input::Message { body: RaftMessage::InstallSnapshot(_), .. });
+    if is_snapshot || !has_index_tokens(&after.settings) {
+        return Vec::new();
+    }
+    let holds = after.table.locks().filter_map(|(id, lock)| Some((id, lock.hold?)));
+    let new = holds.filter(|(lock, new)| {
+        before
+            .table
+            .hold(*lock)
+            .is_none_or(|old| (old.session, old.token) != (new.session, new.token))
+    });
+    new.map(|(_, hold)| hold.token.0).collect()
+}
+
+/// A set of servers is a bit mask.
+fn mask(servers: &Configuration) -> u64 {
+    servers.iter().fold(0, |mask, server| mask | 1 << server.index())
+}
+
+fn identify(entry: &LogEntry) -> u64 {
+    StableHasher::hash_of(&entry.proposal)
+}
+
+struct View<'a> {
+    step: &'a Step<'a, RaftServer>,
+    messages: Vec<Message<'a>>,
+    tokens: Vec<u64>,
+}
+
+impl View<'_> {
+    /// The indexes at which the two logs differ or that a message mentions, and the new tokens.
+    fn indexes(&self) -> Vec<u64> {
+        let (old, new) = (self.step.before.log(), self.step.after.log());
+        // A position includes a digest of all entries up to it.
+        let backwards = (new.base().index.0..=new.last().index.0).rev();
+        let changed =
+            backwards.take_while(|at| old.position(Index(*at)) != new.position(Index(*at)));
+        let mentioned = self.messages.iter().flat_map(Message::indexes);
+        let ends = [old.last().index.0, new.last().index.0];
+        changed.chain(mentioned).chain(ends).chain(self.tokens.iter().copied()).collect()
+    }
+
+    /// The configuration that the step proposes.
+    fn proposal(&self) -> Option<&Configuration> {
+        let proposals = |server| match server {
+            &RaftServer { state: State::Leader(ref leader), .. } => &leader.proposals[..],
+            _ => &[],
+        };
+        let new = proposals(self.step.after).iter().skip(proposals(self.step.before).len());
+        new.rev().find_map(|it| if let Proposal::Configuration(it) = it { Some(it) } else { None })
+    }
+
+    fn of_server(&self, server: &RaftServer, function: &str, arguments: &[u64]) -> Value {
+        let log = server.log();
+        let id = |number: u64| ServerId(number as u32);
+        match (function, arguments, &server.state) {
+            ("term", [], _) => server.current_term().0.into(),
+            ("voted-for", [], _) => server.voted_for().map_or(NOBODY, |it| it.0.into()).into(),
+            ("role", [], State::Leader(_)) => "leader".into(),
+            ("role", [], State::Candidate { .. }) => "candidate".into(),
+            ("role", [], _) => "follower".into(),
+            ("commit", [], _) => server.commit_index.0.into(),
+            ("last", [], _) => log.last().index.0.into(),
+            ("term-at", &[at], _) => log.term(Index(at)).map(|term| term.0).into(),
+            ("command-at", &[at], _) => log.entry(Index(at)).map(|it| identify(it)).into(),
+            ("snapshot", [], _) => log.base().index.0.into(),
+            ("counted", &[voter], State::Candidate { votes }) => votes.contains(&id(voter)).into(),
+            ("counted", _, _) => false.into(),
+            ("matched", &[follower], State::Leader(leader)) => {
+                leader.followers.get(&id(follower)).map_or(0, |it| it.match_index.0).into()
+            }
+            ("matched", _, _) => 0.into(),
+            ("sends", &[message], _) => (message > INPUT).into(),
+            ("grants", [token], _) => self.tokens.contains(token).into(),
+            ("voters", [], _) => mask(server.configuration()).into(),
+            ("changed-at", [], _) => server.configuration.0.0.into(),
+            ("logged-voters", [], _) => {
+                let logged = log.configuration(log.last().index).map(|(_, voters)| voters);
+                let compacted = server.kept.snapshot.as_ref().map(|it| &it.configuration);
+                mask(logged.or(compacted).unwrap_or(&server.everybody)).into()
+            }
+            ("proposes", [], _) => self.proposal().is_some().into(),
+            ("proposal", [], _) => self.proposal().map(mask).into(),
+            _ => unreachable!("`spec.smt2` does not declare `{function}`"),
+        }
+    }
+}
+
+impl Abstraction for View<'_> {
+    fn members(&self, sort: &str) -> Vec<u64> {
+        let servers = self.step.after.everybody.len() as u64;
+        match sort {
+            "Server" => (1..=servers).collect(),
+            "Servers" => (0..1 << servers).collect(),
+            "Message" => (INPUT + 1..INPUT + self.messages.len() as u64).collect(),
+            _ => self.indexes(),
+        }
+    }
+
+    fn apply(&self, function: &str, arguments: &[u64]) -> Value {
+        let Step { before, after, .. } = *self.step;
+        match (function, arguments) {
+            ("before", []) => BEFORE.into(),
+            ("after", []) => AFTER.into(),
+            ("input", []) => INPUT.into(),
+            ("self", []) => u64::from(after.id.0).into(),
+            ("nobody", []) => NOBODY.into(),
+            ("synced", []) => self.step.syncs_first(&before.kept, &after.kept).into(),
+            ("log" | "entries", &[owner]) => owner.into(),
+            ("member", &[server, set]) => (set >> (server - 1) & 1 == 1).into(),
+            ("is-majority", &[set]) => {
+                let voters = mask(before.configuration());
+                (2 * (set & voters).count_ones() > voters.count_ones()).into()
+            }
+            (_, [BEFORE, rest @ ..]) => self.of_server(before, function, rest),
+            (_, [AFTER, rest @ ..]) => self.of_server(after, function, rest),
+            (_, [message, rest @ ..]) => {
+                self.messages[(message - INPUT) as usize].apply(function, rest)
+            }
+            _ => unreachable!("`spec.smt2` does not declare `{function}`"),
+        }
+    }
+}
