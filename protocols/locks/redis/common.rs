@@ -7,8 +7,9 @@
 //! differ, but most keep a [`Claim`] for each lock.
 
 mod backoff;
-mod claims;
+mod claim;
 pub(crate) mod eviction;
+mod hold_counts;
 pub mod keys;
 pub mod message;
 mod promises;
@@ -21,10 +22,14 @@ pub(crate) mod testing;
 
 pub use backoff::Backoff;
 pub(crate) use backoff::{Wait, decorrelated, doubled_twice};
-pub use claims::{Claim, Phase, RedisClientTimer};
-pub(crate) use claims::{Claims, Fx};
+pub use claim::{Claim, Phase, RedisClientTimer};
 pub(crate) use retransmissions::Retransmissions;
 pub use server::{Redis, RedisTimer};
 pub use settings::{RedisSettings, SyncPolicy};
 pub(crate) use store::Store;
 pub use store::StoreTimer;
+
+use locklab_contract::contract::{EffectList, Never};
+
+/// The effects of a client.
+pub(crate) type Fx<M = message::RedisMessage> = EffectList<M, RedisClientTimer, Never>;

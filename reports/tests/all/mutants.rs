@@ -38,19 +38,16 @@ fn a_patch_that_no_longer_applies_is_bad_input() {
     let from = Path::new(TREE).join("protocols/locks/redis/ttl/mutants").join(name);
     fs::copy(from, folder.join(name)).expect("a copy");
     fs::create_dir_all(tree.path().join("protocols/contract/src")).expect("a folder");
-    let source = tree.path().join("protocols/locks/redis/common");
+    let source = tree.path().join("protocols/locks/redis/ttl");
     fs::create_dir_all(&source).expect("a folder");
-    fs::write(source.join("claims.rs"), "//! Written anew.\n").expect("a file");
+    fs::write(source.join("plain.rs"), "//! Written anew.\n").expect("a file");
     fs::write(tree.path().join("protocols/contract/src/lib.rs"), "").expect("a file");
     let manifest = "[workspace]\nmembers = [\"protocols\"]\n";
     fs::write(tree.path().join("Cargo.toml"), manifest).expect("a file");
     let output = locklab(&["mutants", "--tree", &tree.path().display().to_string()]);
     assert_eq!(output.status.code(), Some(2));
     let text = stderr(&output);
-    assert!(
-        text.contains("T20 does not apply to `protocols/locks/redis/common/claims.rs`"),
-        "{text}"
-    );
+    assert!(text.contains("T20 does not apply to `protocols/locks/redis/ttl/plain.rs`"), "{text}");
 }
 
 #[test]

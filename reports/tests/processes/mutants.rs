@@ -28,7 +28,7 @@ impl FakeTree {
         let tree = Self(tempfile::tempdir().expect("a folder"), Cell::new(0));
         let copied = [
             "protocols/locks/redis/lib.rs",
-            "protocols/locks/redis/common/claims.rs",
+            "protocols/locks/redis/ttl/plain.rs",
             "protocols/locks/redis/common/keys.rs",
             "protocols/locks/redis/ttl/mutants/T1-release-without-owner.patch",
             "protocols/locks/redis/ttl/mutants/T20-loss-is-not-told.patch",

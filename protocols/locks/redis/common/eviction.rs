@@ -3,8 +3,9 @@
 //! This is a `DEL` that no client sent. It carries the request number 0, which clients never use,
 //! and gets no reply. The token counter is a separate key and survives.
 
-use super::claims::{Claims, Phase};
+use super::Phase;
 use super::message::{RedisCommand, RedisRequest, RedisValue};
+use crate::ttl::plain::PlainClient;
 use locklab_contract::contract::OperatorAct;
 use locklab_contract::id::{LockId, NodeId, Owner, ServerId};
 
@@ -19,10 +20,10 @@ impl RedisRequest {
     }
 }
 
-impl Claims {
+impl PlainClient {
     /// Iterates over the requests that delete the keys of the held locks.
     pub(crate) fn evictions(&self) -> impl Iterator<Item = RedisRequest> {
-        let held = self.iter().filter(|(_, claim)| matches!(claim.phase, Phase::Held(_)));
+        let held = self.claims().filter(|(_, claim)| matches!(claim.phase, Phase::Held(_)));
         held.map(|(lock, claim)| RedisRequest::eviction(lock, self.value(claim.serial).owner))
     }
 }

@@ -3,6 +3,7 @@
 #[cfg(test)]
 mod tests;
 
+use super::hold_counts::LEAKED;
 use super::message::{RedisAnswer, RedisCommand, RedisRequest, RedisValue};
 use locklab_contract::contract::{AGED, Disk, LeaseEvent, Reading};
 use locklab_contract::id::{LockId, Token};
@@ -23,16 +24,6 @@ pub struct Key {
     /// The number of this lease at this server, which tells its timer from those of earlier ones.
     /// The top bit is set if the server counts more holds than the owner will release.
     pub number: u64,
-}
-
-/// The flag in [`Key::number`] for a leaked hold. As part of the key, it is persisted and replicated.
-const LEAKED: u64 = 1 << 63;
-
-impl Key {
-    /// Returns true if the server counts more holds than the owner will release.
-    pub(crate) fn has_leaked_hold(&self) -> bool {
-        self.number & LEAKED != 0
-    }
 }
 
 /// The end of a lease.
@@ -234,34 +225,7 @@ impl Keys {
         }
     }
 
-    /// Returns the outcome of an acquire by the owner of the key, if the server counts holds. The key
-    /// takes the newer value, because the client waits only for its latest request.
-    pub(crate) fn reenter(
-        &self,
-        request: &RedisRequest,
-        key: &Key,
-        lease: Duration,
-        end: Option<KeyExpiry>,
-    ) -> CommandOutcome {
-        let token = key.token.map(|_| self.tokens.next());
-        let key = Key { value: key.value.max(request.value), token, number: LEAKED, ..*key };
-        let change = Some(self.prolong(request.lock, &key, lease, end));
-        CommandOutcome { answer: RedisAnswer::Taken { token }, change }
-    }
-
-    /// Returns the outcome of a release that leaves another hold: the lease restarts.
-    pub(crate) fn leave(
-        &self,
-        lock: LockId,
-        key: &Key,
-        lease: Duration,
-        end: Option<KeyExpiry>,
-    ) -> CommandOutcome {
-        let change = Some(self.prolong(lock, key, lease, end));
-        CommandOutcome { answer: RedisAnswer::Deleted(true), change }
-    }
-
-    fn prolong(
+    pub(super) fn prolong(
         &self,
         lock: LockId,
         key: &Key,

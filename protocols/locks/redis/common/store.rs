@@ -3,8 +3,8 @@
 //! With a lock delay ([`RedisSettings::lock_delay`]), an expired lease leaves a block, which
 //! expires later. A block has the same durability and uses the same clock as a key.
 
-use super::keys::{CommandOutcome, Key, KeyExpiry, Keys, KeysChange, LockDelay};
-use super::message::{RedisAnswer, RedisCommand, RedisRequest};
+use super::keys::{Key, KeyExpiry, Keys, KeysChange, LockDelay};
+use super::message::{RedisAnswer, RedisRequest};
 use super::settings::{RedisSettings, SyncPolicy};
 use locklab_contract::contract::{Clock, Disk, EffectList, LeaseEvent, Reading};
 use locklab_contract::id::LockId;
@@ -104,30 +104,8 @@ impl Store {
 
     /// Returns the length of the lease that this request would begin now, if it would begin one.
     fn lease(&self, request: &RedisRequest) -> Option<Duration> {
-        self.keys.lease(request).or(self.nested(request).map(|(_, lease)| lease))
-    }
-
-    /// Returns the key and the lease, if the request only changes the hold count.
-    fn nested(&self, request: &RedisRequest) -> Option<(Key, Duration)> {
-        let (lease, key) = (self.counted_lease?, *self.keys.get(request.lock)?);
-        let is_nested = match request.command {
-            RedisCommand::SetNxPx { .. } => {
-                key.value.owner == request.value.owner && key.value != request.value
-            }
-            RedisCommand::DelIfMine => key.value == request.value && key.has_leaked_hold(),
-            _ => false,
-        };
-        is_nested.then_some((key, lease))
-    }
-
-    fn decide(&mut self, request: &RedisRequest, end: Option<KeyExpiry>) -> CommandOutcome {
-        let Some((key, lease)) = self.nested(request) else {
-            return self.keys.decide(request, end);
-        };
-        if request.command == RedisCommand::DelIfMine {
-            return self.keys.leave(request.lock, &key, lease, end);
-        }
-        self.keys.reenter(request, &key, lease, end)
+        let nested = self.counted_lease.filter(|_| self.keys.nested(request).is_some());
+        self.keys.lease(request).or(nested)
     }
 
     /// Executes a request in one step. `now` is the reading of the wall clock, if one is needed. As Redis does,
@@ -153,7 +131,8 @@ impl Store {
             Some(now) => KeyExpiry::At(now + lease),
             None => KeyExpiry::After(lease),
         });
-        let decision = self.decide(request, end);
+        let nested = self.counted_lease.and_then(|lease| self.keys.count_hold(request, lease, end));
+        let decision = nested.unwrap_or_else(|| self.keys.decide(request, end));
         if let Some((change, event)) = decision.change {
             fx.notify(event);
             self.apply(change, fx);

@@ -4,7 +4,8 @@
 use super::SemaphoreMessage;
 use crate::common::eviction;
 use crate::common::message::{RedisCommand, RedisMessage, RedisRequest};
-use crate::common::{Claim, Claims, Fx, RedisClientTimer, RedisSettings};
+use crate::common::{Claim, Fx, RedisClientTimer, RedisSettings};
+use crate::ttl::plain::PlainClient;
 use locklab_contract::contract::Effect;
 use locklab_contract::prelude::*;
 use std::collections::VecDeque;
@@ -12,23 +13,25 @@ use std::collections::VecDeque;
 /// A client of the semaphore.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct SemaphoreClient {
-    claims: Claims,
+    plain: PlainClient,
     /// Requests that wait for a reading of the wall clock, which are the next inputs.
     asking: VecDeque<RedisRequest>,
 }
 
 impl SemaphoreClient {
     pub(super) fn new(settings: RedisSettings, id: ClientId) -> Self {
-        Self { claims: Claims::new(settings, id), asking: VecDeque::new() }
+        Self { plain: PlainClient::new(settings, id), asking: VecDeque::new() }
     }
 
     /// Iterates over its claims, in the order of their locks.
     pub fn claims(&self) -> impl Iterator<Item = (LockId, &Claim)> {
-        self.claims.iter()
+        self.plain.claims()
     }
 
-    /// Puts a time stamp on what the claims send, where one is needed.
-    fn pass_on(&mut self, mut effects: Fx<RedisMessage>, fx: &mut Effects<Self>) {
+    /// Passes an input to the TTL client, and adds a timestamp to each request for a permit.
+    fn forward(&mut self, input: Input<RedisMessage, RedisClientTimer>, fx: &mut Effects<Self>) {
+        let mut effects = Fx::default();
+        self.plain.step(input, &mut effects);
         for effect in effects.drain() {
             if let Effect::Send { body: RedisMessage::Request(request), .. } = &effect
                 && matches!(request.command, RedisCommand::SetNxPx { .. })
@@ -52,29 +55,24 @@ impl Node for SemaphoreClient {
     type Disk = ();
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
-        let mut effects = Fx::<RedisMessage>::default();
         match input {
-            Input::Started(incarnation) => self.claims.start(incarnation),
-            Input::Command(Command::Acquire { locks }) => {
-                self.claims.acquire(locks.only(), &mut effects);
+            Input::Started(incarnation) => self.forward(Input::Started(incarnation), fx),
+            Input::Command(command) => self.forward(Input::Command(command), fx),
+            Input::Message { from, body: SemaphoreMessage::Reply(reply) } => {
+                self.forward(Input::Message { from, body: RedisMessage::Reply(reply) }, fx);
             }
-            Input::Command(Command::Release { lock }) => self.claims.release(lock, &mut effects),
-            Input::Message { body: SemaphoreMessage::Reply(reply), .. } => {
-                self.claims.hear(&reply, &mut effects);
-            }
-            Input::Fired(timer) => self.claims.fire(timer, &mut effects),
+            Input::Fired(timer) => self.forward(Input::Fired(timer), fx),
+            Input::Drawn(draw) => self.forward(Input::Drawn(draw), fx),
             Input::Clock(_, now) => {
                 if let Some(request) = self.asking.pop_front() {
                     fx.send(ServerId(1), SemaphoreMessage::Take(request, now));
                 }
             }
-            Input::Drawn(draw) => self.claims.drawn(draw, &mut effects),
             Input::Message { .. } => {}
         }
-        self.pass_on(effects, fx);
     }
 
     fn operated(&self, act: OperatorAct) -> Vec<(NodeId, SemaphoreMessage)> {
-        eviction::operated(act, self.claims.evictions(), 1, SemaphoreMessage::Return)
+        eviction::operated(act, self.plain.evictions(), 1, SemaphoreMessage::Return)
     }
 }

@@ -10,8 +10,7 @@ use crate::common::{RedisClientTimer, RedisSettings};
 use locklab_contract::prelude::*;
 use std::fmt;
 
-/// The client of [`Ttl`](super::Ttl). The program of each policy is a state machine of its own, so
-/// that none pays for what only another one does.
+/// The client of [`Ttl`](super::Ttl). Each policy has its own state machine.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub enum TtlClient {
     /// The client of [`Policy::Naive`].
@@ -49,21 +48,19 @@ impl Node for TtlClient {
     fn operated(&self, act: OperatorAct) -> Vec<(NodeId, RedisMessage)> {
         let evictions: Vec<_> = match self {
             Self::Naive(client) => client.evictions().collect(),
-            Self::Plain(client) => client.claims.evictions().collect(),
+            Self::Plain(client) => client.evictions().collect(),
             Self::Watchdog(client) => client.evictions().collect(),
         };
         eviction::operated(act, evictions.into_iter(), 1, RedisMessage::Request)
     }
 }
 
-/// Shows only the state of the program, because the protocol names the policy.
+/// Shows only the inner client, because the protocol names the policy.
 impl fmt::Debug for TtlClient {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Naive(client) => client.fmt(f),
-            Self::Plain(PlainClient { claims }) => {
-                f.debug_struct("TtlClient").field("claims", claims).finish()
-            }
+            Self::Plain(client) => client.fmt(f),
             Self::Watchdog(client) => client.fmt(f),
         }
     }

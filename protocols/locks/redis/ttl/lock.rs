@@ -9,10 +9,14 @@
 //!
 //! They share one [server](crate::common) and differ in their clients, and therefore in their
 //! promises. Each policy's module describes it, with its sources and known flaws.
+//!
+//! Start with [`plain`], which is the algorithm. The watchdog adds renewals to it, and `driver` the
+//! timeouts and errors of real libraries.
 
 mod client;
 #[cfg(test)]
 mod conformance;
+pub(crate) mod driver;
 pub mod models;
 pub mod naive;
 pub mod plain;
@@ -87,7 +91,7 @@ impl Policy {
 }
 
 impl Ttl {
-    /// Returns the lock with this policy, and with the usual settings.
+    /// Returns the lock with this policy, and with the default settings.
     pub fn with(policy: Policy) -> Self {
         Self { policy, settings: RedisSettings::default() }
     }
@@ -199,7 +203,7 @@ impl Protocol for Ttl {
     fn promises(&self) -> Vec<Promise> {
         let promises = match self.policy {
             Policy::Naive => naive::promises(&self.settings),
-            Policy::Plain => plain::promises(&self.settings),
+            Policy::Plain => self.settings.one_server(false),
             Policy::Watchdog => watchdog::promises(&self.settings),
             Policy::WatchdogSilent => silent::promises(&self.settings),
         };

@@ -27,8 +27,9 @@
 mod tests;
 
 use super::TtlClient;
+use super::plain::PlainClient;
 use crate::common::message::{RedisAnswer, RedisCommand, RedisMessage, RedisReply, RedisRequest};
-use crate::common::{Claim, Claims, Fx, RedisClientTimer, RedisSettings};
+use crate::common::{Claim, Fx, Phase, RedisClientTimer, RedisSettings};
 use locklab_contract::prelude::*;
 
 /// A serial number that no key has. A renewal that names it is answered, but renews nothing.
@@ -50,7 +51,7 @@ pub struct Watch {
 /// A client that renews the leases of the locks that it holds, and counts its holds.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct WatchdogClient {
-    claims: Claims,
+    plain: PlainClient,
     /// Set if the holder counts its validity, and is told when the lock is lost.
     own_deadline: bool,
     watches: BTreeMap<LockId, Watch>,
@@ -60,22 +61,23 @@ pub struct WatchdogClient {
 
 impl WatchdogClient {
     pub(crate) fn new(settings: RedisSettings, id: ClientId, own_deadline: bool) -> Self {
-        let claims = Claims::new(settings, id).renewing();
+        let mut plain = PlainClient::new(settings, id);
+        plain.renews = true;
         let needs_reply = settings.renewal_timeout.is_some() && settings.retries_renewal;
-        Self { claims, own_deadline, watches: BTreeMap::new(), needs_reply }
+        Self { plain, own_deadline, watches: BTreeMap::new(), needs_reply }
     }
 
-    pub(crate) fn claims_mut(&mut self) -> &mut Claims {
-        &mut self.claims
+    pub(crate) fn plain_mut(&mut self) -> &mut PlainClient {
+        &mut self.plain
     }
 
     /// Iterates over its claims, in the order of their locks.
     pub fn claims(&self) -> impl Iterator<Item = (LockId, &Claim)> {
-        self.claims.iter()
+        self.plain.claims()
     }
 
     pub(crate) fn evictions(&self) -> impl Iterator<Item = RedisRequest> {
-        self.claims.evictions()
+        self.plain.evictions()
     }
 
     /// Returns the watchdogs of the locks that it holds.
@@ -85,27 +87,32 @@ impl WatchdogClient {
 
     pub(crate) fn step(&mut self, input: InputOf<TtlClient>, fx: &mut Effects<TtlClient>) {
         match input {
-            Input::Started(incarnation) => self.claims.start(incarnation),
             Input::Command(Command::Acquire { locks }) => self.acquire(locks.only(), fx),
             Input::Command(Command::Release { lock }) => self.release(lock, fx),
-            Input::Message { body: RedisMessage::Reply(reply), .. } => self.hear(&reply, fx),
-            Input::Fired(timer) => self.fire(timer, fx),
-            Input::Drawn(draw) => self.claims.drawn(draw, fx),
-            Input::Message { body: RedisMessage::Request(_), .. } | Input::Clock(..) => {}
+            Input::Message { body: RedisMessage::Reply(reply), .. } => {
+                let was_held = self.held(reply.lock).is_some();
+                self.plain.step(input, fx);
+                if !was_held && self.held(reply.lock).is_some() {
+                    self.begin(reply.lock, reply.value.serial, fx);
+                }
+                self.on_reply(&reply, fx);
+            }
+            Input::Fired(timer) => self.on_timer(timer, fx),
+            _ => self.plain.step(input, fx),
         }
     }
 
-    fn acquire(&mut self, lock: LockId, fx: &mut Fx<RedisMessage>) {
-        match (self.watches.get_mut(&lock), self.claims.held(lock)) {
-            (Some(watch), Some((_, token))) => {
+    fn acquire(&mut self, lock: LockId, fx: &mut Fx) {
+        match (self.held(lock), self.watches.get_mut(&lock)) {
+            (Some((_, token)), Some(watch)) => {
                 watch.depth += 1;
                 fx.notify(LockEvent::Granted { lock, token });
             }
-            _ => self.claims.acquire(lock, fx),
+            _ => self.plain.acquire(lock, fx),
         }
     }
 
-    fn release(&mut self, lock: LockId, fx: &mut Fx<RedisMessage>) {
+    fn release(&mut self, lock: LockId, fx: &mut Fx) {
         match self.watches.get_mut(&lock) {
             Some(watch) if watch.depth > 1 => {
                 watch.depth -= 1;
@@ -114,24 +121,20 @@ impl WatchdogClient {
             }
             _ => {
                 self.stop(lock, fx);
-                self.claims.release(lock, fx);
+                self.plain.release(lock, fx);
             }
         }
     }
 
-    fn hear(&mut self, reply: &RedisReply, fx: &mut Fx<RedisMessage>) {
-        if self.claims.hear(reply, fx) {
-            self.begin(reply.lock, reply.value.serial, fx);
-        }
+    fn on_reply(&mut self, reply: &RedisReply, fx: &mut Fx) {
         let RedisAnswer::Prolonged { renewal, mine } = reply.answer else {
             return;
         };
-        if reply.value == self.claims.value(PROBE) {
+        if reply.value == self.plain.value(PROBE) {
             return self.connected(fx);
         }
         let lock = reply.lock;
-        let held = self.claims.held(lock);
-        if held.is_none_or(|(claim, _)| self.claims.value(claim.serial) != reply.value) {
+        if !matches!(self.plain.phase_of(lock, reply.value), Some(Phase::Held(_))) {
             return;
         }
         let Some(watch) = self.watches.get_mut(&lock) else {
@@ -141,17 +144,17 @@ impl WatchdogClient {
             self.renewing_ends(lock, fx);
             if self.own_deadline {
                 self.watches.remove(&lock);
-                self.claims.lose(lock, fx);
+                self.plain.lose(lock, fx);
             }
         } else if watch.pending && watch.renewal == renewal {
             watch.pending = false;
             fx.disarm(RedisClientTimer::Repeat(lock, reply.value.serial));
-            self.claims.renewed(lock, renewal, fx);
+            self.renewed(lock, renewal, fx);
             self.restart_interval(lock, reply.value.serial, fx);
         }
     }
 
-    fn fire(&mut self, timer: RedisClientTimer, fx: &mut Fx<RedisMessage>) {
+    fn on_timer(&mut self, timer: RedisClientTimer, fx: &mut Fx) {
         match timer {
             RedisClientTimer::Renew(lock, serial) if self.watches_over(lock, serial) => {
                 self.renew(lock, serial, fx);
@@ -174,21 +177,50 @@ impl WatchdogClient {
             {
                 if self.own_deadline {
                     self.outdated(lock, renewal, fx);
-                    self.claims.fire(timer, fx);
+                    self.plain.step(Input::Fired(timer), fx);
                 }
             }
             // A library without a deadline accepts any grant that arrives before its driver's timeout.
             RedisClientTimer::Validity(..)
-                if !self.own_deadline && self.claims.settings.reply_timeout.is_some() => {}
-            _ => self.claims.fire(timer, fx),
+                if !self.own_deadline && self.plain.settings.reply_timeout.is_some() => {}
+            _ => self.on_request_timer(timer, fx),
         }
+    }
+
+    /// Handles a timer of a lock that is not held. Without a `reply_timeout`, a request is replaced
+    /// after half a lease, because a later grant would leave too little time to renew it.
+    fn on_request_timer(&mut self, timer: RedisClientTimer, fx: &mut Fx) {
+        let RedisSettings { lease, request_timeout, reply_timeout, .. } = self.plain.settings;
+        match (timer, self.plain.claim_of(timer).filter(|(_, it)| it.phase == Phase::Asking)) {
+            (RedisClientTimer::Renew(..), Some((lock, _))) => self.plain.claim(lock).due = true,
+            (RedisClientTimer::Repeat(..), Some((lock, claim)))
+                if reply_timeout.is_none() && request_timeout * claim.copies >= lease / 2 =>
+            {
+                self.plain.replace_request(lock, fx);
+            }
+            _ => self.plain.step(Input::Fired(timer), fx),
+        }
+    }
+
+    /// Returns the claim on a lock, with its token, if the lock is held.
+    fn held(&self, lock: LockId) -> Option<(Claim, Option<Token>)> {
+        let claim = self.plain.claims.get(&lock)?;
+        let Phase::Held(token) = claim.phase else { return None };
+        Some((*claim, token))
+    }
+
+    /// Makes the validity of a held lock count from this renewal.
+    fn renewed(&mut self, lock: LockId, renewal: u32, fx: &mut Fx) {
+        let claim = self.plain.claim(lock);
+        fx.disarm(RedisClientTimer::Validity(lock, claim.serial, claim.renewal));
+        claim.renewal = renewal;
     }
 
     /// Handles the end of the validity that counts from this renewal. If it is the last
     /// acknowledged one, the lock is lost. If it has no answer yet, its answer comes too late from
     /// now on, because no timer would end the validity that it begins.
-    fn outdated(&mut self, lock: LockId, renewal: u32, fx: &mut Fx<RedisMessage>) {
-        let counted = self.claims.held(lock).map(|(claim, _)| claim.renewal);
+    fn outdated(&mut self, lock: LockId, renewal: u32, fx: &mut Fx) {
+        let counted = self.held(lock).map(|(claim, _)| claim.renewal);
         if counted == Some(renewal) {
             self.stop(lock, fx);
         } else if let Some(watch) = self.watches.get_mut(&lock)
@@ -199,12 +231,12 @@ impl WatchdogClient {
     }
 
     /// Sends the renewals that waited for a reply to the probe.
-    fn connected(&mut self, fx: &mut Fx<RedisMessage>) {
+    fn connected(&mut self, fx: &mut Fx) {
         if !std::mem::take(&mut self.needs_reply) {
             return;
         }
         let pending = self.watches.iter().filter(|(_, watch)| watch.pending);
-        let held = pending.filter_map(|(lock, _)| Some((*lock, self.claims.held(*lock)?.0.serial)));
+        let held = pending.filter_map(|(lock, _)| Some((*lock, self.held(*lock)?.0.serial)));
         for (lock, serial) in held.collect::<Vec<_>>() {
             self.send_renewal(lock, serial, fx);
         }
@@ -212,16 +244,16 @@ impl WatchdogClient {
 
     /// Returns true if a renewal is unanswered and the client does not retry renewals.
     fn renewal_failed(&self, lock: LockId, serial: u32) -> bool {
-        !self.claims.settings.retries_renewal
+        !self.plain.settings.retries_renewal
             && self.watches_over(lock, serial)
             && self.watches[&lock].pending
-            && !self.claims.settings.awaits_reply(self.watches[&lock].copies)
+            && !self.plain.settings.awaits_reply(self.watches[&lock].copies)
     }
 
     /// Returns true if a renewal has had no reply for its `renewal_timeout`.
     fn renewal_timed_out(&self, lock: LockId, serial: u32) -> bool {
         let RedisSettings { request_timeout, renewal_timeout, retries_renewal, .. } =
-            self.claims.settings;
+            self.plain.settings;
         let is_late =
             |watch: &Watch, timeout| watch.pending && request_timeout * watch.copies >= timeout;
         retries_renewal
@@ -230,8 +262,8 @@ impl WatchdogClient {
     }
 
     /// Schedules the next renewal a full interval from now, if the client has a `renewal_timeout`.
-    fn restart_interval(&self, lock: LockId, serial: u32, fx: &mut Fx<RedisMessage>) {
-        let settings = &self.claims.settings;
+    fn restart_interval(&self, lock: LockId, serial: u32, fx: &mut Fx) {
+        let settings = &self.plain.settings;
         if settings.renewal_timeout.is_some() {
             fx.arm(RedisClientTimer::Renew(lock, serial), Clock::Monotonic, settings.renew_every());
         }
@@ -239,27 +271,27 @@ impl WatchdogClient {
 
     fn watches_over(&self, lock: LockId, serial: u32) -> bool {
         self.watches.contains_key(&lock)
-            && (self.claims.held(lock)).is_some_and(|(claim, _)| claim.serial == serial)
+            && self.held(lock).is_some_and(|(claim, _)| claim.serial == serial)
     }
 
     /// Begins to renew a lock that was just granted: a third of the lease after the request was
     /// sent, or at once if the answer took longer.
-    fn begin(&mut self, lock: LockId, serial: u32, fx: &mut Fx<RedisMessage>) {
+    fn begin(&mut self, lock: LockId, serial: u32, fx: &mut Fx) {
         let watch = Watch { depth: 1, renewal: 0, pending: false, copies: 0 };
         self.watches.insert(lock, watch);
         if !self.own_deadline {
             fx.disarm(RedisClientTimer::Validity(lock, serial, 0));
         }
-        if self.claims.settings.renewal_timeout.is_some() {
+        if self.plain.settings.renewal_timeout.is_some() {
             self.restart_interval(lock, serial, fx);
-        } else if self.claims.held(lock).is_some_and(|(claim, _)| claim.due) {
+        } else if self.held(lock).is_some_and(|(claim, _)| claim.due) {
             self.renew(lock, serial, fx);
         }
     }
 
     /// Sends a new renewal, whose validity counts from now. The one before is given up if it still
     /// has no answer.
-    fn renew(&mut self, lock: LockId, serial: u32, fx: &mut Fx<RedisMessage>) {
+    fn renew(&mut self, lock: LockId, serial: u32, fx: &mut Fx) {
         let Some(watch) = self.watches.get_mut(&lock) else {
             return;
         };
@@ -269,7 +301,7 @@ impl WatchdogClient {
         watch.renewal += 1;
         watch.pending = true;
         watch.copies = 0;
-        let settings = self.claims.settings;
+        let settings = self.plain.settings;
         if self.own_deadline {
             let timer = RedisClientTimer::Validity(lock, serial, watch.renewal);
             fx.arm(timer, Clock::Monotonic, settings.validity());
@@ -280,8 +312,8 @@ impl WatchdogClient {
         self.send_renewal(lock, serial, fx);
     }
 
-    fn send_renewal(&mut self, lock: LockId, serial: u32, fx: &mut Fx<RedisMessage>) {
-        let settings = self.claims.settings;
+    fn send_renewal(&mut self, lock: LockId, serial: u32, fx: &mut Fx) {
+        let settings = self.plain.settings;
         let is_timed = settings.reply_timeout.or(settings.renewal_timeout).is_some();
         if let Some(watch) = self.watches.get_mut(&lock).filter(|_| is_timed) {
             watch.copies += 1;
@@ -290,22 +322,21 @@ impl WatchdogClient {
             lease: settings.lease,
             renewal: self.watches[&lock].renewal,
         };
-        let value = self.claims.value(if self.needs_reply { PROBE } else { serial });
-        self.claims.send(lock, value, command, fx);
+        let value = self.plain.value(if self.needs_reply { PROBE } else { serial });
+        self.plain.send(lock, value, command, fx);
         let timer = RedisClientTimer::Repeat(lock, serial);
         fx.arm(timer, Clock::Monotonic, settings.request_timeout);
     }
 
     /// Stops renewing a lock, and forgets its hold count.
-    fn stop(&mut self, lock: LockId, fx: &mut Fx<RedisMessage>) {
+    fn stop(&mut self, lock: LockId, fx: &mut Fx) {
         self.renewing_ends(lock, fx);
         self.watches.remove(&lock);
     }
 
     /// Stops renewing a lock, and keeps its hold count.
-    fn renewing_ends(&mut self, lock: LockId, fx: &mut Fx<RedisMessage>) {
-        let (Some(watch), Some((claim, _))) = (self.watches.get_mut(&lock), self.claims.held(lock))
-        else {
+    fn renewing_ends(&mut self, lock: LockId, fx: &mut Fx) {
+        let (Some((claim, _)), Some(watch)) = (self.held(lock), self.watches.get_mut(&lock)) else {
             return;
         };
         fx.disarm(RedisClientTimer::Renew(lock, claim.serial));

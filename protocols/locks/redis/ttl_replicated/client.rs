@@ -7,7 +7,7 @@ use super::{
     RedisAnswer, RedisClientTimer, RedisMessage, RedisReply, ReplicatedMessage, TtlReplicated,
 };
 use crate::common::eviction;
-use crate::common::{Claim, Claims, Fx};
+use crate::common::{Claim, Fx, Phase};
 use crate::ttl::TtlClient;
 use crate::ttl::plain::PlainClient;
 use crate::ttl::watchdog::WatchdogClient;
@@ -49,10 +49,10 @@ impl ReplicatedClient {
         claims.into_iter()
     }
 
-    fn claims_mut(&mut self) -> &mut Claims {
+    fn plain_mut(&mut self) -> &mut PlainClient {
         match &mut self.inner {
-            SingleServerClient::Plain(client) => &mut client.claims,
-            SingleServerClient::Renewing(client) => client.claims_mut(),
+            SingleServerClient::Plain(client) => client,
+            SingleServerClient::Renewing(client) => client.plain_mut(),
         }
     }
 
@@ -63,31 +63,38 @@ impl ReplicatedClient {
             SingleServerClient::Plain(client) => client.step(input, &mut effects),
             SingleServerClient::Renewing(client) => client.step(input, &mut effects),
         }
-        for effect in effects.drain() {
-            fx.push(effect.lift(ReplicatedMessage::Client, |timer| timer, |never| never));
-        }
+        lift(effects, fx);
+    }
+
+    /// Returns true if a request for this lock has no reply yet.
+    fn is_asking(&mut self, lock: LockId) -> bool {
+        self.plain_mut().claims().any(|(id, claim)| id == lock && claim.phase == Phase::Asking)
     }
 
     /// Sends the next request to the other server.
     fn switch_server(&mut self) {
-        let claims = self.claims_mut();
-        claims.server = other(claims.server);
+        let client = self.plain_mut();
+        client.server = other(client.server);
     }
 
     fn on_reply(&mut self, from: ServerId, reply: RedisReply, fx: &mut Fx<ReplicatedMessage>) {
-        let claims = self.claims_mut();
+        let client = self.plain_mut();
         if reply.answer != RedisAnswer::ReadOnly {
             // A server that executes a command is the primary, or believes that it is.
             if reply.answer != RedisAnswer::Reset {
-                claims.server = from;
+                client.server = from;
             }
             let body = RedisMessage::Reply(reply);
             return self.forward(Input::Message { from: from.into(), body }, fx);
         }
-        if claims.waits(reply.lock, reply.value) && from == claims.server && !self.redirected {
+        let phase = client.phase_of(reply.lock, reply.value);
+        let is_pending = matches!(phase, Some(Phase::Asking | Phase::Releasing));
+        if is_pending && from == client.server && !self.redirected {
             self.redirected = true;
             self.switch_server();
-            self.claims_mut().repeat(reply.lock, fx);
+            let mut effects = Fx::default();
+            self.plain_mut().transmit(reply.lock, &mut effects);
+            lift(effects, fx);
         }
     }
 
@@ -96,7 +103,7 @@ impl ReplicatedClient {
     fn on_timer(&mut self, timer: RedisClientTimer, fx: &mut Fx<ReplicatedMessage>) {
         let repeats = matches!(timer, RedisClientTimer::Repeat(..));
         let asking = match timer {
-            RedisClientTimer::GiveUp(lock, _) if self.claims_mut().asks(lock) => Some(lock),
+            RedisClientTimer::GiveUp(lock, _) if self.is_asking(lock) => Some(lock),
             _ => None,
         };
         if repeats {
@@ -104,10 +111,16 @@ impl ReplicatedClient {
             self.switch_server();
         }
         self.forward(Input::Fired(timer), fx);
-        if asking.is_some_and(|lock| !self.claims_mut().asks(lock)) {
+        if asking.is_some_and(|lock| !self.is_asking(lock)) {
             self.redirected = false;
             self.switch_server();
         }
+    }
+}
+
+fn lift(mut effects: Fx, fx: &mut Fx<ReplicatedMessage>) {
+    for effect in effects.drain() {
+        fx.push(effect.lift(ReplicatedMessage::Client, |timer| timer, |never| never));
     }
 }
 
@@ -137,7 +150,7 @@ impl Node for ReplicatedClient {
 
     fn operated(&self, act: OperatorAct) -> Vec<(NodeId, ReplicatedMessage)> {
         let evictions: Vec<_> = match &self.inner {
-            SingleServerClient::Plain(client) => client.claims.evictions().collect(),
+            SingleServerClient::Plain(client) => client.evictions().collect(),
             SingleServerClient::Renewing(client) => client.evictions().collect(),
         };
         eviction::operated(act, evictions.into_iter(), 2, ReplicatedMessage::from)

@@ -1,4 +1,4 @@
-//! Answers to renewals that come late.
+//! Late replies to requests and renewals.
 
 use super::*;
 use crate::common::testing::words;
@@ -9,12 +9,18 @@ const NOTHING: [String; 0] = [];
 struct Harness(WatchdogClient);
 
 impl Harness {
-    /// Returns a client that was granted the lock at its first request.
-    fn holding() -> Self {
+    /// Returns a client that has sent its first request.
+    fn asking() -> Self {
         let mut harness = Self(WatchdogClient::new(RedisSettings::default(), ClientId(1), true));
         harness.step(Input::Started(Incarnation(1)));
         harness.step(Input::Command(Command::Acquire { locks: LOCK.into() }));
-        let granted = harness.hears(RedisAnswer::Taken { token: Some(Token(5)) });
+        harness
+    }
+
+    /// Returns a client that was granted the lock at its first request.
+    fn holding() -> Self {
+        let mut harness = Self::asking();
+        let granted = harness.receives(RedisAnswer::Taken { token: Some(Token(5)) });
         assert_eq!(granted, ["Granted { lock: LockId(1), token: Some(Token(5)) }"]);
         harness
     }
@@ -25,14 +31,14 @@ impl Harness {
         words(&fx)
     }
 
-    fn hears(&mut self, answer: RedisAnswer) -> Vec<String> {
+    fn receives(&mut self, answer: RedisAnswer) -> Vec<String> {
         let body =
-            RedisMessage::Reply(RedisReply { lock: LOCK, value: self.0.claims.value(1), answer });
+            RedisMessage::Reply(RedisReply { lock: LOCK, value: self.0.plain.value(1), answer });
         self.step(Input::Message { from: ServerId(1).into(), body })
     }
 
     fn prolonged(&mut self, renewal: u32) -> Vec<String> {
-        self.hears(RedisAnswer::Prolonged { renewal, mine: true })
+        self.receives(RedisAnswer::Prolonged { renewal, mine: true })
     }
 
     fn renews(&mut self) -> Vec<String> {
@@ -41,12 +47,12 @@ impl Harness {
 
     /// Returns the number of the renewal that the validity counts from.
     fn counted(&self) -> u32 {
-        self.0.claims.held(LOCK).expect("it holds it").0.renewal
+        self.0.held(LOCK).expect("it holds it").0.renewal
     }
 }
 
 #[test]
-fn only_the_answer_to_the_newest_renewal_counts() {
+fn only_the_reply_to_the_newest_renewal_extends_the_validity() {
     let mut harness = Harness::holding();
     assert_eq!(harness.renews(), ["PEXPIRE L1 10s if it is c1#1, renewal 1"]);
     assert_eq!(harness.renews(), ["PEXPIRE L1 10s if it is c1#1, renewal 2"]);
@@ -59,7 +65,7 @@ fn only_the_answer_to_the_newest_renewal_counts() {
 }
 
 #[test]
-fn an_answer_after_its_time_counts_for_nothing() {
+fn a_reply_after_the_validity_of_its_renewal_is_ignored() {
     let mut harness = Harness::holding();
     harness.renews();
     assert_eq!(harness.step(Input::Fired(RedisClientTimer::Validity(LOCK, 1, 1))), NOTHING);
@@ -72,5 +78,26 @@ fn an_answer_after_its_time_counts_for_nothing() {
     harness.renews();
     assert_eq!(harness.step(Input::Fired(RedisClientTimer::Validity(LOCK, 1, 7))), NOTHING);
     harness.prolonged(1);
-    assert_eq!(harness.counted(), 1, "the time of another one was over");
+    assert_eq!(harness.counted(), 1, "the timer belonged to another renewal");
+}
+
+#[test]
+fn a_request_without_a_reply_is_replaced_after_half_a_lease() {
+    let mut harness = Harness::asking();
+    let mut time_out = || harness.step(Input::Fired(RedisClientTimer::Repeat(LOCK, 1)));
+    // Ten copies, 500 ms apart, take half of the 10 s lease.
+    for _ in 1..10 {
+        assert_eq!(time_out(), ["SET L1 c1#1 NX PX 10s and INCR"]);
+    }
+    assert_eq!(time_out(), ["DEL L1 if it is c1#1", "SET L1 c1#2 NX PX 10s and INCR"]);
+}
+
+#[test]
+fn a_renewal_that_comes_due_before_the_grant_is_remembered() {
+    let mut harness = Harness::asking();
+    let before = harness.0.clone();
+    assert_eq!(harness.step(Input::Fired(RedisClientTimer::Renew(LOCK, 2))), NOTHING);
+    assert_eq!(harness.0, before, "the timer belonged to another request");
+    assert_eq!(harness.renews(), NOTHING);
+    assert!(harness.0.plain.claims[&LOCK].due);
 }
