@@ -24,48 +24,37 @@
 //! delay freeing a crashed owner's lock by up to one lease. A crashed waiter keeps its place in the
 //! queue, and may be granted the lock, until its session expires.
 //!
-//! # Modules
+//! # Reading order
 //!
-//! | Module | Purpose |
-//! | --- | --- |
-//! | `disk`, `state`, `server` | the state in figure 2: persistent, volatile, and combined |
-//! | `step` | dispatches inputs to the modules below |
-//! | `election` | terms, votes, pre-votes, stepping down |
-//! | `replication` | entries and conflicts |
-//! | `commitment` | the commit index, and applying entries |
-//! | [`log`] | the log and its digests |
-//! | `snapshot` | compaction, `InstallSnapshot` |
-//! | `read` | `ReadIndex` |
-//! | `membership` | configurations, leadership transfer |
-//! | [`lock_table`] | the replicated state machine: sessions, locks, queues |
-//! | `client` | sessions, leases, finding the leader |
-//! | `agreement` | the invariants, checked after every step |
-//! | `lock_delay` | the delay before regranting, if `lock_delay` is set |
-//! | `watch` | blocking queries, if `blocking_queries` is set |
-//! | `forwarding` | requests through a follower, if `home_server` or `sticky_sessions` is set |
-//! | `silent_leader` | slow detection of a failed leader, if `leader_timeout` is set |
-//! | `checkpoint` | remaining lease time across leader changes, if `checkpoint_every` is set |
-//! | `deadlines` | session deadlines that survive leader changes, if `election_extension` is set |
-//! | `counters` | per-lock token counters, if `counter` is set |
-//! | `promises`, `tolerances` | the guarantees and their assumptions |
-//! | [`service`] | the session rules that each product supplies |
+//! | Layer | Module | Purpose |
+//! | --- | --- | --- |
+//! | Raft | `disk`, `state`, `server` | the state in figure 2: persistent, volatile, and combined |
+//! | | `step` | dispatches inputs to the modules below |
+//! | | `election` | terms, votes, pre-votes, stepping down |
+//! | | [`log`], `replication` | entries and conflicts |
+//! | | `commitment` | the commit index, and applying entries |
+//! | Lock service | [`lock_table`] | the replicated state machine: sessions, locks, queues |
+//! | | `leases` | the leader's replies and session timers |
+//! | | `client` | sessions, requests, finding the leader |
+//! | Extensions of Raft | `snapshot` | compaction, `InstallSnapshot` |
+//! | | `read` | `ReadIndex` |
+//! | | `membership` | configurations, leadership transfer |
+//! | Checks | `agreement`, `rules` | the invariants, checked after every step |
+//! | | `promises`, `tolerances` | the guarantees and their assumptions |
+//! | Products | [`service`], `products` | the session rules and mechanisms of other locks |
 //!
-//! This code never branches on the product. etcd, ZooKeeper, Consul and Hazelcast each define, in
-//! their own directory, a value with their rules and the mechanisms that their settings can enable.
+//! The last layer wraps the server, and changes nothing with the default settings. Each product
+//! selects its rules and mechanisms in its own directory.
 
 mod agreement;
-mod checkpoint;
 mod client;
 mod commitment;
 #[cfg(test)]
 mod conformance;
-mod counters;
-mod deadlines;
 mod disk;
 mod election;
-mod forwarding;
 mod index;
-mod lock_delay;
+mod leases;
 pub mod lock_table;
 pub mod log;
 mod membership;
@@ -73,21 +62,21 @@ pub mod message;
 pub mod models;
 mod node_settings;
 mod overload;
+mod products;
 mod promises;
+mod protocol;
 mod read;
 mod replication;
 mod rules;
 mod server;
 pub mod service;
 mod settings;
-mod silent_leader;
 mod snapshot;
 mod state;
 mod step;
 #[cfg(test)]
 mod testing;
 mod tolerances;
-mod watch;
 
 pub use client::{PendingRequest, RaftClient, RaftClientTimer};
 pub use disk::{RaftChange, RaftDisk, Snapshot};
@@ -96,17 +85,10 @@ pub use service::LockService;
 pub use settings::RaftSettings;
 pub use state::{AnswerRecord, IncomingSnapshot, Leader, OutgoingSnapshot, Progress, Read, State};
 
-use lock_table::Operation;
-use locklab_contract::contract::{
-    AgreementResult, Facts, Mode, Promise, Protocol, Role, Semantics, Servers, Side,
-};
 use locklab_contract::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
-use locklab_contract::id::{ClientId, LockId, Owner, ServerId};
 use locklab_contract::model::{ModelConfig, ModelSize};
-use message::RaftMessage;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use service::SessionRules;
 use std::time::Duration;
 
 /// A lock service on a replicated log.
@@ -129,11 +111,11 @@ impl Default for Raft {
 }
 
 impl Raft {
-    /// The same lock on so many servers.
+    /// Returns the same lock on this many servers.
     ///
     /// # Errors
     ///
-    /// If there are too few, or too many: what is wrong with the number.
+    /// If the number is out of range.
     pub(crate) fn on(&self, servers: usize) -> Result<Self, String> {
         match servers {
             ..3 => Err("is less than 3, which tolerates no server failure".to_owned()),
@@ -142,7 +124,7 @@ impl Raft {
         }
     }
 
-    /// Checks that the settings go together, as [`Family::settled`] asks.
+    /// Implements [`Family::settled`]: checks that the settings are consistent.
     pub(crate) fn settled(self) -> Result<Self, (String, String)> {
         if usize::from(self.settings.first_leader) > self.servers {
             let why = format!("is not one of the {} servers", self.servers);
@@ -151,31 +133,7 @@ impl Raft {
         Ok(self)
     }
 
-    /// A service on three servers, with the pace of etcd's: heartbeats each 100 ms, and an election when none has
-    /// come for a second.
-    pub(crate) fn serving(rules: &'static SessionRules) -> Self {
-        let settings = RaftSettings {
-            service: LockService::of(rules),
-            election_timeout: Duration::from_secs(1),
-            heartbeat: Duration::from_millis(100),
-            ..RaftSettings::default()
-        };
-        Self { servers: 3, settings }
-    }
-
-    /// Sets [`abandon_percent`](RaftSettings::abandon_percent). Model configurations leave it
-    /// unset, because the model checker can already expire a session at any step.
-    pub(crate) fn abandoning_at(mut self, percent: u32) -> Self {
-        self.settings.abandon_percent = percent;
-        self
-    }
-
-    /// Returns the settings that a service lacks: of those that not all services have, all but its own.
-    pub(crate) fn lacks_all_but(own: &[&str]) -> Vec<&'static str> {
-        OF_SOME_SERVICES.into_iter().filter(|key| !own.contains(key)).collect()
-    }
-
-    /// Returns the settings that a search draws for a service that people run.
+    /// Returns the settings that a search varies for every service.
     pub(crate) fn service_draws() -> Vec<Draw> {
         vec![
             Draw { key: "acquire_timeout", percent: 50, from: DrawnValues::PATIENCE },
@@ -192,20 +150,6 @@ impl Raft {
             Draw { key: "deletes_key", percent: 30, from: DrawnValues::OneOf(&["true"]) },
             Draw { key: "reap_every", percent: 30, from: INTERVAL },
         ]
-    }
-
-    /// Returns the leader whose lock table counts, if it is sure to know everything that was
-    /// acknowledged: it has committed an entry of its own term, and a majority of the voters is up
-    /// and in no later term, so that no other server can have been elected after it. Another leader
-    /// of an older term may still believe that it leads, but commits nothing.
-    fn leader<'a>(&self, servers: Servers<'a, Self>) -> Option<&'a RaftServer> {
-        let leaders = servers.live().map(|(_, server)| server).filter(|server| server.is_leader());
-        let newest = leaders.max_by_key(|leader| leader.current_term())?;
-        let term = newest.current_term();
-        let voters = newest.configuration();
-        let up = voters.iter().filter_map(|voter| servers.get(*voter));
-        let with_it = up.filter(|server| server.current_term() <= term).count();
-        (newest.knows_what_is_committed() && 2 * with_it > voters.len()).then_some(newest)
     }
 }
 
@@ -269,148 +213,5 @@ impl Family for Locks {
     }
 }
 
-/// The settings that not every service has.
-const OF_SOME_SERVICES: [&str; 29] = [
-    "abandon_percent",
-    "acquire_timeout",
-    "blocking_queries",
-    "checkpoint_every",
-    "counter",
-    "deletes_key",
-    "drift_percent",
-    "election_extension",
-    "handshakes",
-    "heartbeat_interval",
-    "hides_loss",
-    "home_server",
-    "keeps_waiting",
-    "leader_timeout",
-    "listener_delay",
-    "lock_delay",
-    "max_session",
-    "pins_renewals",
-    "query_every",
-    "read_timeout_percent",
-    "reap_every",
-    "rechecks_every_grant",
-    "rechecks_grant",
-    "reconfigure_every",
-    "reconnect_backoff",
-    "reconnect_delay",
-    "release_timeout",
-    "stale_reads",
-    "transfer_every",
-];
-
-/// An interval at which a leader does something: leases may end in it or not.
+/// The period of a leader's task, which may be shorter or longer than a lease.
 const INTERVAL: DrawnValues = DrawnValues::OfLease { percent: 10, more: Duration::from_secs(15) };
-
-impl Protocol for Raft {
-    type Message = RaftMessage;
-    type Server = RaftServer;
-    type Client = RaftClient;
-
-    fn name(&self) -> &'static str {
-        self.settings.service.rules().name
-    }
-
-    fn servers(&self) -> usize {
-        self.servers
-    }
-
-    fn server(&self, id: ServerId, disk: &RaftDisk) -> RaftServer {
-        let everybody = (0..self.servers).map(ServerId::at).collect();
-        RaftServer::new(id, everybody, self.settings, disk)
-    }
-
-    fn aged_disk(&self, _: ServerId) -> RaftDisk {
-        RaftDisk::aged((0..self.servers).map(ServerId::at).collect())
-    }
-
-    fn client(&self, id: ClientId, (): &()) -> RaftClient {
-        RaftClient::new(id, self.servers, self.settings)
-    }
-
-    fn settings_ignored_by(&self, side: Side) -> Vec<&'static str> {
-        if side == Side::Client {
-            return Vec::new();
-        }
-        let mut keys = vec!["read_timeout_percent", "token"];
-        // A server compares its own lease with the interval between checkpoints.
-        if self.settings.client_sets_lease && self.settings.checkpoint_every.is_none() {
-            keys.extend(["lease", "max_session"]);
-        }
-        keys
-    }
-
-    fn has_account(&self, servers: Servers<'_, Self>) -> bool {
-        self.leader(servers).is_some()
-    }
-
-    /// Returns the owner in the leader's lock table, and in the tables of the servers that have
-    /// applied as much, which must not differ.
-    fn owners(&self, servers: Servers<'_, Self>, lock: LockId) -> Vec<Owner> {
-        let Some(leader) = self.leader(servers) else {
-            return Vec::new();
-        };
-        let applied = leader.last_applied();
-        let level = servers.live().filter(|(_, server)| server.last_applied() == applied);
-        let mut owners: Vec<Owner> = Vec::new();
-        for (_, server) in level {
-            owners.extend(server.table().owner(lock));
-            owners.extend(server.table().readers(lock).map(|(owner, _)| owner));
-        }
-        owners.sort_unstable();
-        owners.dedup();
-        owners
-    }
-
-    fn mode(&self, servers: Servers<'_, Self>, lock: LockId, owner: Owner) -> Mode {
-        let writer = self.leader(servers).and_then(|leader| leader.table().owner(lock));
-        if writer == Some(owner) { Mode::Exclusive } else { Mode::READ }
-    }
-
-    fn promises(&self) -> Vec<Promise> {
-        self.settings.promises(self.servers)
-    }
-
-    fn agreement(
-        &self,
-        servers: Servers<'_, Self>,
-        stepped: ServerId,
-        facts: &mut Facts,
-    ) -> AgreementResult {
-        agreement::look(servers, stepped, facts)
-    }
-
-    fn semantics(&self) -> Semantics {
-        let SessionRules { reentrant, sharing, grant_renews, .. } = *self.settings.service.rules();
-        let usual = Semantics { lease_precedes_grant: !grant_renews, ..Semantics::default() };
-        let fenced = self.settings.token;
-        Semantics { reentrant, fenced, renews: true, confirms: true, sharing, ..usual }
-    }
-
-    fn takes_sets(&self) -> bool {
-        self.settings.service.rules().sets
-    }
-
-    fn in_role(&self, role: Role, servers: Servers<'_, Self>) -> Vec<ServerId> {
-        let Role::Leader = role;
-        servers.live().filter(|(_, server)| server.is_leader()).map(|(id, _)| id).collect()
-    }
-
-    /// Returns the sessions in the leader's lock table.
-    fn sessions(&self, servers: Servers<'_, Self>) -> Vec<(ClientId, u64)> {
-        let sessions =
-            self.leader(servers).into_iter().flat_map(|leader| leader.table().sessions());
-        sessions.map(|(id, session)| (session.owner.client, id.0)).collect()
-    }
-
-    fn is_renewal(&self, message: &RaftMessage) -> bool {
-        matches!(message, RaftMessage::Propose(Operation::KeepAlive { .. }))
-    }
-
-    fn is_heartbeat(&self, message: &RaftMessage) -> bool {
-        matches!(message, RaftMessage::AppendEntries(append) if append.entries.is_empty())
-    }
-}

@@ -17,15 +17,16 @@
 //! Several sessions can hold a lock in read mode. Readers and writers share the queue, so a reader
 //! never overtakes a waiting writer.
 
-mod checkpoints;
 mod command;
-mod counters;
+mod extensions;
 mod grants;
 mod readers;
+mod rows;
 mod session;
 
 pub use command::{Answer, LeaseCheckpoint, Operation, RaftRequest, Reply, Sequence, SessionId};
 pub use readers::Readers;
+pub use rows::LockRow;
 pub use session::Session;
 
 use super::index::Index;
@@ -56,23 +57,6 @@ pub struct Lock {
     pub queue: VecDeque<(SessionId, Sequence)>,
 }
 
-/// A row of the table, as snapshots carry it.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub enum LockRow {
-    /// A session.
-    Session(SessionId, Session),
-    /// A lock.
-    Lock(LockId, Lock),
-    /// The hold of a session that has a lock to read.
-    Reader(LockId, Hold),
-    /// The last token of a lock that counts its own.
-    Counter(LockId, Token),
-    /// The last checkpoint of a session.
-    Checkpoint(LeaseCheckpoint),
-    /// The TTL that a client chose for its session.
-    Lease(SessionId, Duration),
-}
-
 /// A consequence of an entry, for the leader to act on.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Consequence {
@@ -90,7 +74,7 @@ pub enum Consequence {
     Released(LockId, Owner),
     /// The loss of a lock, because its owner's session ended.
     Expired(LockId, Owner),
-    /// The loss of a lock that somebody deleted.
+    /// The loss of a lock that an operator deleted.
     Deleted(LockId, Owner),
 }
 
@@ -100,6 +84,7 @@ pub struct LockTable {
     sessions: BTreeMap<SessionId, Session>,
     locks: BTreeMap<LockId, Lock>,
     readers: Readers,
+    // The rest stays empty unless a product uses it; see `extensions`.
     counters: BTreeMap<LockId, Token>,
     checkpoints: BTreeMap<SessionId, LeaseCheckpoint>,
     leases: BTreeMap<SessionId, Duration>,
@@ -111,7 +96,7 @@ impl LockTable {
         self.locks.get(&lock)?.hold
     }
 
-    /// Returns the owner of a lock, if it has one that does not only read.
+    /// Returns the owner of a lock, unless it is free or held only by readers.
     pub fn owner(&self, lock: LockId) -> Option<Owner> {
         self.sessions.get(&self.hold(lock)?.session).map(|session| session.owner)
     }
@@ -131,62 +116,8 @@ impl LockTable {
         self.sessions.get(&session)
     }
 
-    /// Returns the TTL of a session, if its client chose one.
-    pub(super) fn lease(&self, session: SessionId) -> Option<Duration> {
-        self.leases.get(&session).copied()
-    }
-
-    /// Returns the number of [rows](LockRow).
-    pub fn len(&self) -> usize {
-        let Self { sessions, locks, readers, counters, checkpoints, leases } = self;
-        let others = counters.len() + checkpoints.len() + leases.len();
-        sessions.len() + locks.len() + readers.len() + others
-    }
-
-    /// Returns true if there is neither a session nor a lock.
-    pub fn is_empty(&self) -> bool {
-        self.len() == 0
-    }
-
-    /// Returns at most `most` rows, from a number on.
-    pub(super) fn rows(&self, from: usize, most: usize) -> Vec<LockRow> {
-        // Skipped rows are not copied.
-        let sessions = self.sessions.iter().skip(from);
-        let locks = self.locks.iter().skip(from.saturating_sub(self.sessions.len()));
-        let sessions = sessions.map(|(id, session)| LockRow::Session(*id, session.clone()));
-        let locks = locks.map(|(id, lock)| LockRow::Lock(*id, lock.clone()));
-        let before = self.sessions.len() + self.locks.len();
-        let readers = self.readers.iter().skip(from.saturating_sub(before));
-        let readers = readers.map(|(lock, hold)| LockRow::Reader(lock, *hold));
-        let counters = self.counters.iter().map(|(lock, last)| LockRow::Counter(*lock, *last));
-        let others = counters.chain(self.checkpoints.values().copied().map(LockRow::Checkpoint));
-        let others = others.chain(self.leases.iter().map(|(id, ttl)| LockRow::Lease(*id, *ttl)));
-        let others = others.skip(from.saturating_sub(before + self.readers.len()));
-        sessions.chain(locks).chain(readers).chain(others).take(most).collect()
-    }
-
-    /// Builds the table that has these rows.
-    pub(super) fn of_rows(rows: Vec<LockRow>) -> Self {
-        let mut table = Self::default();
-        for row in rows {
-            match row {
-                LockRow::Session(id, session) => {
-                    table.sessions.insert(id, session);
-                }
-                LockRow::Lock(id, lock) => {
-                    table.locks.insert(id, lock);
-                }
-                LockRow::Reader(id, hold) => table.readers.insert(id, hold),
-                LockRow::Counter(id, last) => _ = table.counters.insert(id, last),
-                LockRow::Checkpoint(one) => _ = table.checkpoints.insert(one.session, one),
-                LockRow::Lease(id, lease) => _ = table.leases.insert(id, lease),
-            }
-        }
-        table
-    }
-
-    /// Applies the entry at an index, and adds its consequences to `then`. `same_token` says that who takes a lock again
-    /// keeps the token of the first grant.
+    /// Applies the entry at an index, and adds its consequences to `then`. With `same_token`, a
+    /// reentrant acquire keeps the token of the first grant.
     pub fn apply(
         &mut self,
         index: Index,
@@ -313,7 +244,7 @@ impl LockTable {
         };
         hold.depth -= 1;
         if hold.depth == 0 && self.readers.has(lock, id) {
-            // It wrote and has the lock to read, too: others may read beside it now.
+            // The session keeps its read hold, so other readers can join it.
             self.free(index, lock, then);
         } else if hold.depth == 0
             && let Some(session) = self.sessions.get_mut(&id)
@@ -348,7 +279,7 @@ impl LockTable {
         Answer::Cancelled
     }
 
-    /// Deletes a lock that a session holds. Whoever waits first has it next.
+    /// Deletes a lock that a session holds. The first waiter gets it next.
     fn delete(&mut self, index: Index, id: SessionId, lock: LockId, then: &mut Vec<Consequence>) {
         let reads = self.readers.remove(lock, id).is_some();
         if (reads || self.hold(lock).is_some_and(|hold| hold.session == id))
@@ -379,41 +310,5 @@ impl LockTable {
         for locks in session.waits.values() {
             self.serve(index, locks, then);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use locklab_contract::id::ClientId;
-
-    #[test]
-    fn wherever_it_is_cut_the_parts_make_up_the_table() {
-        let mut table = LockTable::default();
-        assert!(table.is_empty());
-        for number in 1..=3 {
-            let session = Session::of(Owner::first(ClientId(number)));
-            table.sessions.insert(SessionId(u64::from(number)), session);
-        }
-        for number in 1..=4 {
-            table.locks.insert(LockId(number), Lock::default());
-        }
-        for number in 1..=2 {
-            let (session, sequence, token) = (SessionId(number), Sequence(1), Token(number));
-            table.readers.insert(LockId(5), Hold { session, sequence, token, depth: 1 });
-        }
-        table.counters.insert(LockId(1), Token(7));
-        table.keep_checkpoint(LeaseCheckpoint { session: SessionId(1), version: 0, count: 1 });
-        table.leases.insert(SessionId(2), Duration::from_secs(6));
-        let all = table.rows(0, usize::MAX);
-        assert_eq!(all.len(), table.len());
-        assert!(!table.is_empty());
-        for cut in 0..=all.len() {
-            let parts = [table.rows(0, cut), table.rows(cut, usize::MAX)].concat();
-            assert_eq!(parts, all, "cut at {cut}");
-            assert_eq!(table.rows(cut, 2), all[cut..].iter().take(2).cloned().collect::<Vec<_>>());
-        }
-        assert_eq!(LockTable::of_rows(all), table);
-        assert_eq!(table.rows(13, 1), []);
     }
 }

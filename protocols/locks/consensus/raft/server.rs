@@ -5,19 +5,18 @@
 //! and messages. No message therefore depends on a write that a power failure could undo.
 
 use super::disk::{RaftChange, RaftDisk};
-use super::forwarding::Routes;
 use super::lock_table::{LeaseCheckpoint, LockTable, SessionId};
 use super::log::{Configuration, Index, Log, Term};
 use super::message::RaftMessage;
 use super::node_settings::NodeSettings;
+use super::products::Products;
 use super::settings::RaftSettings;
 use super::state::{AnswerRecord, IncomingSnapshot, State};
 use locklab_contract::contract::{Clock, Disk, Effects, Event, Span};
-use locklab_contract::id::{ClientId, Incarnation, LockId, NodeId, ServerId};
+use locklab_contract::id::{Incarnation, LockId, NodeId, ServerId};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
 
-/// The timers of a server, all on its monotonic clock.
+/// The timers of a server. Only products use those from `LockDelay` on.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum RaftTimer {
     /// The election timeout: the server has not heard from a leader (section 5.2).
@@ -35,9 +34,9 @@ pub enum RaftTimer {
     Transfer,
     /// The next change of the configuration.
     Reconfigure,
-    /// The end of the time for which nobody gets this lock, because its last owner lost its session.
+    /// The end of the delay of a lock whose owner lost its session.
     LockDelay(LockId),
-    /// The moment at which this checkpoint is true, and goes into the log.
+    /// The time at which the leader proposes this checkpoint.
     Checkpoint(LeaseCheckpoint),
     /// The next deletion of the counters of locks that are not in use.
     Reap,
@@ -64,16 +63,7 @@ pub struct RaftServer {
     /// The state machine.
     pub(super) table: LockTable,
     pub(super) state: State,
-    /// The locks that nobody gets for a while.
-    pub(super) delayed: BTreeSet<LockId>,
-    /// The sessions whose [`RaftTimer::Deadline`] has passed, with their versions.
-    pub(super) overdue: BTreeMap<SessionId, u64>,
-    /// The number of each open blocking query.
-    pub(super) watches: BTreeMap<(LockId, ClientId), u64>,
-    /// The connections of clients, if servers forward requests.
-    pub(super) routes: Routes,
-    /// Set until [`RaftTimer::Reconnect`].
-    pub(super) is_reconnecting: bool,
+    pub(super) products: Products,
     /// A snapshot that has arrived in part.
     pub(super) installing: Option<IncomingSnapshot>,
     /// The last read that it answered, for the checks of `agreement`.
@@ -106,8 +96,8 @@ impl Outbox {
         self.timers.push((timer, None));
     }
 
-    /// Leaves everything as effects. Sessions end by the clock `expiry`.
-    pub(super) fn leave(self, expiry: Clock, fx: &mut Effects<RaftServer>) {
+    /// Emits the effects in their fixed order. Sessions expire by the clock `expiry`.
+    pub(super) fn flush(self, expiry: Clock, fx: &mut Effects<RaftServer>) {
         for event in self.events {
             fx.notify(event);
         }
@@ -132,8 +122,8 @@ impl Outbox {
 }
 
 impl RaftServer {
-    /// Builds a server from what is left of its disk. Everything else begins with the snapshot; a
-    /// leader will tell what is committed beyond it.
+    /// Restores a server from its disk. The lock table starts from the snapshot, and a leader
+    /// supplies the commit index later.
     pub(super) fn new(
         id: ServerId,
         everybody: Configuration,
@@ -153,11 +143,7 @@ impl RaftServer {
             last_applied: applied,
             table: snapshot.map_or_else(LockTable::default, |snapshot| snapshot.table.clone()),
             state: State::Follower { leader: None },
-            delayed: BTreeSet::new(),
-            overdue: BTreeMap::new(),
-            watches: BTreeMap::new(),
-            routes: Routes::default(),
-            is_reconnecting: false,
+            products: Products::default(),
             installing: None,
             answered: None,
         };

@@ -281,20 +281,9 @@ impl RaftSettings {
         self.home_server || self.sticky_sessions
     }
 
-    /// Returns true if a lock's counter outlives the holder's node, as in ZooKeeper, which is the
-    /// only service with sticky sessions.
-    pub(super) fn counts_in_parent_node(&self) -> bool {
-        self.sticky_sessions
-    }
-
     /// Returns how long a client with a sticky session stays with a silent server.
     pub(super) fn failover_time(&self) -> Duration {
         self.lease * 2 / 3
-    }
-
-    /// Returns how long a follower waits for a silent leader, and a leader for a silent majority.
-    pub(super) fn leader_silence(&self) -> Duration {
-        self.leader_timeout.unwrap_or(self.election_timeout)
     }
 
     /// Returns true if a client resumes its renewals as soon as any leader is reachable.

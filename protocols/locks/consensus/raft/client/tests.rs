@@ -1,7 +1,8 @@
 //! Tests of one client, with answers that come late or from a server that is not up to date.
 
 use super::*;
-use locklab_contract::contract::Effect;
+use crate::raft::message::Holder;
+use locklab_contract::contract::{Command, Effect};
 use locklab_contract::id::{Incarnation, Token};
 
 const LOCK: LockId = LockId(1);

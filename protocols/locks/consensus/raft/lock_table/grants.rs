@@ -1,6 +1,6 @@
 //! The grant order: FIFO, with lock sets granted atomically.
 
-use super::command::{Answer, Operation, Reply, Sequence, SessionId};
+use super::command::{Answer, Reply, Sequence, SessionId};
 use super::{Consequence, Hold, LockTable};
 use crate::raft::index::Index;
 use locklab_contract::contract::{LockSet, Mode};
@@ -44,7 +44,7 @@ impl LockTable {
     }
 
     /// Returns true if the session can have each of these locks: it holds the lock already, or the
-    /// lock is free and the request is first in its queue. Who is to read need not wait for readers.
+    /// lock is free and the request is first in its queue. A reader need not wait for other readers.
     fn is_next(&self, who: (SessionId, Sequence), locks: &LockSet) -> bool {
         let reads = locks.mode() == Mode::READ;
         locks.iter().all(|id| {
@@ -109,26 +109,6 @@ impl LockTable {
             }
         }
         Answer::Granted { token }
-    }
-
-    /// Takes back the renewals that came with the grants of an operation, for a service whose grants renew nothing.
-    pub(in crate::raft) fn keep_deadlines(
-        &mut self,
-        applied: &Operation,
-        then: &mut Vec<Consequence>,
-    ) {
-        if matches!(applied, Operation::KeepAlive { .. }) {
-            return;
-        }
-        then.retain(|consequence| match consequence {
-            // Version 0 is that of a session that begins.
-            Consequence::Prolonged(id, 1..) => {
-                self.sessions.entry(*id).and_modify(|session| session.version -= 1);
-                false
-            }
-            Consequence::Renewed(..) => false,
-            _ => true,
-        });
     }
 
     pub(super) fn free(&mut self, index: Index, id: LockId, then: &mut Vec<Consequence>) {

@@ -1,17 +1,17 @@
 //! Servers that forward requests to the leader, for clients that use one server at a time.
 //!
 //! The reference client follows a redirect to the leader. Clients of Consul
-//! ([`home_server`](super::RaftSettings::home_server)) and ZooKeeper
-//! ([`sticky_sessions`](super::RaftSettings::sticky_sessions)) stay with their own server, which
+//! ([`home_server`](crate::raft::RaftSettings::home_server)) and ZooKeeper
+//! ([`sticky_sessions`](crate::raft::RaftSettings::sticky_sessions)) stay with their own server, which
 //! forwards each request and relays the response.
 //!
 //! A ZooKeeper server also answers pings itself, and a follower reports them only in response to
 //! the leader's next message (`Learner.ping`). A session can therefore expire while its client
 //! still gets replies. A server that loses its leader closes all client connections.
 
-use super::lock_table::{Operation, Reply};
-use super::message::{ClientMessage, Query, RaftMessage};
-use super::server::{Outbox, RaftServer};
+use crate::raft::lock_table::{Operation, Reply};
+use crate::raft::message::{ClientMessage, Query, RaftMessage};
+use crate::raft::server::{Outbox, RaftServer};
 use locklab_contract::id::{ClientId, LockId, NodeId, ServerId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,18 +40,18 @@ impl RaftServer {
         let Some(request) = request.flatten() else {
             return self.serve(client, body, out);
         };
-        self.routes.via.insert(client, self.id);
+        self.products.routes.via.insert(client, self.id);
         let answered_ping = self.answer_ping(client, &request, out);
         let Some(leader) = self.known_leader().filter(|leader| *leader != self.id) else {
             return self.serve(client, body, out);
         };
         if let ClientMessage::Watch(Query { number, lock }) = request {
-            let last = self.routes.watches.entry((lock, client)).or_default();
+            let last = self.products.routes.watches.entry((lock, client)).or_default();
             *last = number.max(*last);
         }
         match request {
             ClientMessage::Propose(ping) if answered_ping => {
-                self.routes.pings.insert(client, ping);
+                self.products.routes.pings.insert(client, ping);
             }
             request => out.send(leader, RaftMessage::Forward(Box::new(request), client)),
         }
@@ -63,7 +63,7 @@ impl RaftServer {
         else {
             return false;
         };
-        let answers = self.routes.connected.contains(&client)
+        let answers = self.products.routes.connected.contains(&client)
             && self.table.session(session).is_some_and(|known| known.owner == owner);
         if answers {
             out.send(client, RaftMessage::Reply(Reply::Alive { session, number }));
@@ -73,10 +73,10 @@ impl RaftServer {
 
     /// Reports the pings that this follower has answered, if `from` is its leader.
     pub(super) fn report_pings(&mut self, from: ServerId, out: &mut Outbox) {
-        if self.routes.pings.is_empty() || self.known_leader() != Some(from) {
+        if self.products.routes.pings.is_empty() || self.known_leader() != Some(from) {
             return;
         }
-        for (client, ping) in std::mem::take(&mut self.routes.pings) {
+        for (client, ping) in std::mem::take(&mut self.products.routes.pings) {
             out.send(from, RaftMessage::Forward(Box::new(ClientMessage::Propose(ping)), client));
         }
     }
@@ -89,7 +89,7 @@ impl RaftServer {
         request: ClientMessage,
         out: &mut Outbox,
     ) {
-        self.routes.via.insert(client, from);
+        self.products.routes.via.insert(client, from);
         self.serve(client, request.into(), out);
     }
 
@@ -105,7 +105,7 @@ impl RaftServer {
                 (to, &message)
                 && is_serving
             {
-                self.routes.connected.insert(client);
+                self.products.routes.connected.insert(client);
             }
             out.send(to, message);
         }
@@ -114,7 +114,7 @@ impl RaftServer {
     /// Returns the next hop of a message, or `None` if this server has no route to its client.
     fn routed(&self, to: NodeId, message: RaftMessage) -> Option<(NodeId, RaftMessage)> {
         let NodeId::Client(client) = to else { return Some((to, message)) };
-        let via = self.routes.via.get(&client).copied();
+        let via = self.products.routes.via.get(&client).copied();
         let is_direct = matches!(message, RaftMessage::StaleHolder(_) | RaftMessage::Disconnected);
         if is_direct || via == Some(self.id) {
             return Some((to, message));
@@ -124,15 +124,15 @@ impl RaftServer {
 
     /// Passes the leader's response on to a client of this server.
     pub(super) fn relay(&self, client: ClientId, response: ClientMessage, out: &mut Outbox) {
-        if self.routes.via.get(&client) == Some(&self.id) {
+        if self.products.routes.via.get(&client) == Some(&self.id) {
             out.send(client, response.into());
         }
     }
 
     /// Closes the connections of all clients, because this server has lost its leader.
     pub(super) fn disconnect_clients(&mut self, out: &mut Outbox) {
-        self.routes.pings.clear();
-        for client in std::mem::take(&mut self.routes.connected) {
+        self.products.routes.pings.clear();
+        for client in std::mem::take(&mut self.products.routes.connected) {
             out.send(client, RaftMessage::Disconnected);
         }
     }
@@ -144,10 +144,10 @@ impl RaftServer {
             return served;
         }
         let served = served.into_iter().filter_map(|(to, error)| self.routed(to, error));
-        let forwarded = self.routes.watches.iter().map(|(&(lock, client), &number)| {
+        let forwarded = self.products.routes.watches.iter().map(|(&(lock, client), &number)| {
             (client.into(), RaftMessage::WatchFailed(Query { number, lock }))
         });
-        let connected = self.routes.connected.iter();
+        let connected = self.products.routes.connected.iter();
         let closed = connected.map(|client| ((*client).into(), RaftMessage::Disconnected));
         served.chain(forwarded).chain(closed).collect()
     }

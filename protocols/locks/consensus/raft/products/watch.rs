@@ -6,9 +6,9 @@
 //! until the key changes in its own table, and only then finds that it cannot serve a consistent
 //! read (`agent/blockingquery/blockingquery.go`).
 
-use super::lock_table::Consequence;
-use super::message::{Holder, Query, RaftMessage};
-use super::server::{Outbox, RaftServer};
+use crate::raft::lock_table::Consequence;
+use crate::raft::message::{Holder, Query, RaftMessage};
+use crate::raft::server::{Outbox, RaftServer};
 use locklab_contract::id::{ClientId, NodeId};
 
 impl RaftServer {
@@ -25,7 +25,7 @@ impl RaftServer {
         let answer = self.holder(client, query);
         if answer.holder.is_some() {
             // A delayed copy of an older watch must not replace the current one.
-            let number = self.watches.entry((query.lock, client)).or_default();
+            let number = self.products.watches.entry((query.lock, client)).or_default();
             *number = query.number.max(*number);
         }
         out.send(client, RaftMessage::Watched(answer));
@@ -33,7 +33,7 @@ impl RaftServer {
 
     /// Answers the watches on the locks that these consequences free.
     pub(super) fn notify_watchers(&mut self, consequences: &[Consequence], out: &mut Outbox) {
-        if !self.watches.is_empty() {
+        if !self.products.watches.is_empty() {
             consequences.iter().for_each(|consequence| self.end_watches(consequence, out));
         }
     }
@@ -47,9 +47,9 @@ impl RaftServer {
         };
         let on_lock = (freed, ClientId(0))..=(freed, ClientId(u32::MAX));
         let due: Vec<_> =
-            self.watches.range(on_lock).map(|(key, number)| (*key, *number)).collect();
+            self.products.watches.range(on_lock).map(|(key, number)| (*key, *number)).collect();
         for ((lock, client), number) in due {
-            self.watches.remove(&(lock, client));
+            self.products.watches.remove(&(lock, client));
             let response = match self.is_leader() {
                 true => RaftMessage::Watched(Holder { number, lock, holder: None }),
                 false => RaftMessage::WatchFailed(Query { number, lock }),
@@ -60,7 +60,7 @@ impl RaftServer {
 
     /// Returns an error for each open watch.
     pub(super) fn watch_errors(&self) -> Vec<(NodeId, RaftMessage)> {
-        let errors = self.watches.iter().map(|(&(lock, client), &number)| {
+        let errors = self.products.watches.iter().map(|(&(lock, client), &number)| {
             (client.into(), RaftMessage::WatchFailed(Query { number, lock }))
         });
         errors.collect()

@@ -5,15 +5,16 @@
 //! expire. With checkpoints, the log records how much of a lease has elapsed. Each interval is
 //! measured from when the renewal or the last checkpoint was applied, so no time is counted twice.
 
-use super::lock_table::{Consequence, LeaseCheckpoint, Operation, SessionId};
-use super::log::Proposal;
-use super::server::{Outbox, RaftServer, RaftTimer};
+use crate::raft::lock_table::{Consequence, LeaseCheckpoint, Operation, SessionId};
+use crate::raft::log::Proposal;
+use crate::raft::server::{Outbox, RaftServer, RaftTimer};
 use locklab_contract::contract::Span;
 
 impl RaftServer {
-    /// Returns the time that a new leader gives a session: what is not known to be used up, and an election timeout in
-    /// which its client can find this leader, but no more than all.
-    pub(super) fn time_left(&self, session: SessionId) -> Span {
+    /// Returns the time that a new leader gives a session: the remainder after its last checkpoint,
+    /// plus an election timeout in which the client can find this leader, but at most the full TTL.
+    pub(super) fn resume_from_checkpoint(&self, session: SessionId, out: &mut Outbox) -> Span {
+        self.plan_checkpoint(session, out);
         let count = self.table.checkpoint(session).map_or(0, |last| last.count);
         let used = self.settings.checkpoint_every.unwrap_or_default().saturating_mul(count);
         let full = self.session_time(session);
@@ -41,7 +42,7 @@ impl RaftServer {
     }
 
     /// Begins the next interval of a session, if this server leads and the session could outlast it.
-    pub(super) fn plan_checkpoint(&self, session: SessionId, out: &mut Outbox) {
+    fn plan_checkpoint(&self, session: SessionId, out: &mut Outbox) {
         if let Some(every) = self.settings.checkpoint_interval()
             && self.is_leader()
             && let Some(last) = self.table.checkpoint(session)

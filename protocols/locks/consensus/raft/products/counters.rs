@@ -3,12 +3,12 @@
 //! They work like a log index until the key or parent node that stores the counter is deleted. They
 //! then restart, and a storage that has seen larger tokens rejects the legitimate owner.
 
-use super::lock_table::{Consequence, Operation, RaftRequest};
-use super::log::Proposal;
-use super::server::{Outbox, RaftServer, RaftTimer};
+use crate::raft::lock_table::{Consequence, Operation, RaftRequest};
+use crate::raft::log::Proposal;
+use crate::raft::server::{Outbox, RaftServer, RaftTimer};
 
 impl RaftServer {
-    /// Creates the counters of the locks that an operation asks for.
+    /// Creates the counters of the locks that an operation requests.
     pub(super) fn create_counters(&mut self, operation: &Operation) {
         if self.settings.counter
             && let Operation::Command { request: RaftRequest::Acquire { locks, .. }, .. } =
@@ -22,7 +22,8 @@ impl RaftServer {
     pub(super) fn delete_counters(&mut self, then: &[Consequence]) {
         for consequence in then {
             match *consequence {
-                Consequence::Deleted(lock, _) if !self.settings.counts_in_parent_node() => {
+                // ZooKeeper, the only product with sticky sessions, counts in the parent node.
+                Consequence::Deleted(lock, _) if !self.settings.sticky_sessions => {
                     self.table.delete_counter(lock);
                 }
                 Consequence::Expired(lock, _) if self.settings.deletes_key => {

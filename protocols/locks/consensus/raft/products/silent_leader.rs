@@ -3,14 +3,22 @@
 //! The reference servers give up on each other after one election timeout. ZooKeeper's wait for
 //! `syncLimit` ticks (`Learner`, `Leader.lead`), and Hazelcast's for five Raft heartbeats
 //! (`RaftNodeImpl.isHeartbeatTimedOut`). Both notice at once when the leader's process dies,
-//! because its connections close. See [`leader_timeout`](super::RaftSettings::leader_timeout).
+//! because its connections close. See [`leader_timeout`](crate::raft::RaftSettings::leader_timeout).
 
-use super::log::Term;
-use super::message::RaftMessage;
-use super::server::{Outbox, RaftServer, RaftTimer};
-use super::state::State;
+use crate::raft::RaftSettings;
+use crate::raft::log::Term;
+use crate::raft::message::RaftMessage;
+use crate::raft::server::{Outbox, RaftServer, RaftTimer};
+use crate::raft::state::State;
 use locklab_contract::id::{NodeId, ServerId};
 use std::time::Duration;
+
+impl RaftSettings {
+    /// Returns how long a follower waits for a silent leader, and a leader for a silent majority.
+    fn leader_silence(&self) -> Duration {
+        self.leader_timeout.unwrap_or(self.election_timeout)
+    }
+}
 
 impl RaftServer {
     /// Returns the server that this one believes to be the leader, which may be itself.
@@ -28,7 +36,7 @@ impl RaftServer {
     }
 
     /// Records a quorum check. Returns false once a majority has been silent for too long.
-    pub(super) fn keeps_leading(&mut self, has_quorum: bool) -> bool {
+    pub(in crate::raft) fn keeps_leading(&mut self, has_quorum: bool) -> bool {
         let (interval, timeout) = (self.settings.election_timeout, self.settings.leader_silence());
         self.leader().is_some_and(|leader| {
             leader.failed_checks = if has_quorum { 0 } else { leader.failed_checks + 1 };
@@ -38,7 +46,7 @@ impl RaftServer {
 
     /// Returns true if `candidate` is this follower's leader, which evidently no longer leads. The
     /// follower may then vote without waiting for its timeout.
-    pub(super) fn leader_campaigns(&self, candidate: ServerId) -> bool {
+    pub(in crate::raft) fn leader_campaigns(&self, candidate: ServerId) -> bool {
         self.settings.leader_timeout.is_some() && self.known_leader() == Some(candidate)
     }
 
@@ -46,16 +54,20 @@ impl RaftServer {
     pub(super) fn peer_disconnected(&mut self, peer: ServerId, out: &mut Outbox) {
         if self.known_leader() == Some(peer) {
             self.election_timeout(out);
-            self.is_reconnecting = true;
+            self.products.is_reconnecting = true;
             out.arm(RaftTimer::Reconnect, self.settings.election_timeout);
         }
     }
 
     /// Returns how long a follower waits for its leader's next message. Just after a connection has
     /// closed, a message may have been sent before that, and does not show that the leader is alive.
-    pub(super) fn follower_timeout(&self) -> Duration {
+    pub(in crate::raft) fn follower_timeout(&self) -> Duration {
         let settings = &self.settings;
-        if self.is_reconnecting { settings.election_timeout } else { settings.leader_silence() }
+        if self.products.is_reconnecting {
+            settings.election_timeout
+        } else {
+            settings.leader_silence()
+        }
     }
 
     /// Closes a ZooKeeper server's connections if its [leadership](Self::leadership) has ended.

@@ -1,11 +1,11 @@
 //! Session deadlines that survive a leader change, as in Hazelcast (`RaftSessionService`).
 //!
 //! The reference leader gives every session its full time again when it is elected. With
-//! [`election_extension`](super::RaftSettings::election_extension), every server also times each
+//! [`election_extension`](crate::raft::RaftSettings::election_extension), every server also times each
 //! session from the last renewal that it applied, so a new leader adds only that extension.
 
-use super::lock_table::{Consequence, SessionId};
-use super::server::{Outbox, RaftServer, RaftTimer};
+use crate::raft::lock_table::{Consequence, SessionId};
+use crate::raft::server::{Outbox, RaftServer, RaftTimer};
 use std::time::Duration;
 
 impl RaftServer {
@@ -16,7 +16,7 @@ impl RaftServer {
         for consequence in consequences {
             match *consequence {
                 Consequence::Prolonged(session, version) => {
-                    self.overdue.remove(&session);
+                    self.products.overdue.remove(&session);
                     if let Some(before) = version.checked_sub(1) {
                         out.disarm(RaftTimer::Deadline(session, before));
                     }
@@ -24,7 +24,7 @@ impl RaftServer {
                     out.arm(RaftTimer::Deadline(session, version), extended);
                 }
                 Consequence::Ended(session, version) => {
-                    self.overdue.remove(&session);
+                    self.products.overdue.remove(&session);
                     out.disarm(RaftTimer::Deadline(session, version));
                 }
                 _ => {}
@@ -35,7 +35,7 @@ impl RaftServer {
     /// Expires a session if this server leads, and otherwise remembers to do so once it does.
     pub(super) fn deadline_passed(&mut self, session: SessionId, version: u64, out: &mut Outbox) {
         if self.table.session(session).is_some_and(|known| known.version == version) {
-            self.overdue.insert(session, version);
+            self.products.overdue.insert(session, version);
             if self.knows_what_is_committed() {
                 self.session_is_over(session, version, out);
             }
@@ -49,7 +49,7 @@ impl RaftServer {
             out.arm(RaftTimer::Session(id, session.version), self.settings.session_time());
         }
         let next_check = Duration::ZERO..=self.settings.service.rules().leader_late;
-        for (session, version) in std::mem::take(&mut self.overdue) {
+        for (session, version) in std::mem::take(&mut self.products.overdue) {
             out.arm(RaftTimer::Deadline(session, version), next_check.clone());
         }
     }

@@ -5,11 +5,12 @@
 //! delay is not in the log. Only the leader checks it, before appending a request. A request that
 //! is already in the log when the session ends gets the lock immediately.
 
-use super::lock_table::{Consequence, Operation, RaftRequest};
-use super::server::{Outbox, RaftServer, RaftTimer};
+use crate::raft::lock_table::{Consequence, Operation, RaftRequest};
+use crate::raft::message::RaftMessage;
+use crate::raft::server::{Outbox, RaftServer, RaftTimer};
 
 impl RaftServer {
-    /// Keeps the locks of an ended session from everybody for as long as the service says.
+    /// Starts the delay of each lock that has expired.
     pub(super) fn begin_lock_delays(&mut self, then: &[Consequence], out: &mut Outbox) {
         let delay = self.settings.lock_delay;
         if delay.is_zero() {
@@ -17,21 +18,20 @@ impl RaftServer {
         }
         for consequence in then {
             if let Consequence::Expired(lock, _) = consequence {
-                self.delayed.insert(*lock);
+                self.products.delayed.insert(*lock);
                 out.arm(RaftTimer::LockDelay(*lock), delay);
             }
         }
     }
 
-    /// Returns an operation, or in place of a request for a lock that nobody gets now its cancellation: so copies
-    /// of the request that come later find it cancelled, too.
-    pub(super) fn unless_delayed(&self, mut operation: Operation) -> Operation {
-        if let Operation::Command { sequence, request, .. } = &mut operation
+    /// Replaces an acquire of a delayed lock with its cancellation, so that later copies fail too.
+    pub(super) fn unless_delayed(&self, mut message: RaftMessage) -> RaftMessage {
+        if let RaftMessage::Propose(Operation::Command { sequence, request, .. }) = &mut message
             && let RaftRequest::Acquire { locks, .. } = request
-            && locks.iter().any(|lock| self.delayed.contains(&lock))
+            && locks.iter().any(|lock| self.products.delayed.contains(&lock))
         {
             *request = RaftRequest::Cancel { acquire: *sequence };
         }
-        operation
+        message
     }
 }

@@ -1,0 +1,216 @@
+//! Acquires and releases, from the application's command to the servers' response.
+
+use super::session::Standing;
+use super::{Fx, PendingRequest, RaftClient, RaftClientTimer};
+use crate::raft::lock_table::{Answer, Operation, RaftRequest, Sequence};
+use crate::raft::message::{Holder, Query, RaftMessage};
+use locklab_contract::contract::{Clock, Command, Completion, LockEvent, Mode};
+
+impl RaftClient {
+    pub(super) fn command(&mut self, command: Command, fx: &mut Fx) {
+        if let Command::Acquire { locks } = &command {
+            self.recover(locks, fx);
+        }
+        match command {
+            Command::Acquire { locks } if self.reveals_loss(&locks) => {
+                self.tell_of_losses(fx);
+                locks
+                    .iter()
+                    .for_each(|lock| fx.notify(LockEvent::Refused { lock, definite: true }));
+            }
+            Command::Acquire { locks } if self.settings.blocking_queries => {
+                self.wait_for(locks.only(), fx);
+            }
+            Command::Acquire { locks } => {
+                let sequence = self.ask(PendingRequest::Acquire(locks), fx);
+                if !self.settings.acquire_timeout.is_zero() {
+                    let patience = self.settings.acquire_timeout;
+                    fx.arm(RaftClientTimer::GiveUp(sequence), Clock::Monotonic, patience);
+                }
+            }
+            Command::Release { lock } => {
+                let Some(depth) = self.held.get_mut(&lock) else {
+                    self.lost.remove(&lock);
+                    // It was lost before, and the servers may or may not have freed it by now.
+                    fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
+                    return;
+                };
+                *depth -= 1;
+                if *depth == 0 {
+                    self.held.remove(&lock);
+                    self.unwatch(lock, fx);
+                }
+                self.ask(PendingRequest::Release(lock), fx);
+            }
+        }
+    }
+
+    /// Makes a request under a new number.
+    pub(super) fn ask(&mut self, asked: PendingRequest, fx: &mut Fx) -> Sequence {
+        self.sequence = Sequence(self.sequence.0 + 1);
+        let sequence = self.sequence;
+        self.asked.insert(sequence, asked);
+        if self.standing == Standing::None {
+            self.open(fx);
+        }
+        self.send(sequence, fx);
+        self.retry_later(fx);
+        sequence
+    }
+
+    /// Sends a command, or sends it again under the same number.
+    pub(super) fn send(&self, sequence: Sequence, fx: &mut Fx) {
+        let Standing::Open(session) = self.standing else {
+            return;
+        };
+        let request = match self.asked.get(&sequence) {
+            Some(PendingRequest::Acquire(locks)) if self.is_unlocking(locks) => return,
+            Some(PendingRequest::Acquire(locks)) => RaftRequest::Acquire {
+                locks: locks.clone(),
+                wait: !self.settings.acquire_timeout.is_zero() || self.settings.try_lock_queues,
+            },
+            Some(PendingRequest::Release(lock)) => RaftRequest::Release { lock: *lock },
+            Some(PendingRequest::Cancel(acquire)) => RaftRequest::Cancel { acquire: *acquire },
+            Some(PendingRequest::Waits(_) | PendingRequest::GivenUp(_)) | None => return,
+        };
+        let first = self.asked.keys().take(1).chain(self.outage.stranded.keys()).min();
+        let answered_below = first.copied().unwrap_or(sequence);
+        let owner = self.me;
+        let command = Operation::Command { owner, session, sequence, answered_below, request };
+        self.transmit(self.leader, RaftMessage::Propose(command), fx);
+    }
+
+    pub(super) fn answered(&mut self, sequence: Sequence, answer: Answer, fx: &mut Fx) {
+        let Some(asked) = self.asked.get(&sequence).cloned() else {
+            return;
+        };
+        match (asked, answer) {
+            (
+                PendingRequest::Acquire(locks)
+                | PendingRequest::Waits(locks)
+                | PendingRequest::GivenUp(locks),
+                Answer::Granted { token },
+            ) => {
+                self.over(sequence, fx);
+                // Who reads writes nothing that a token could protect, and others may have the same one.
+                let token = (self.settings.token && locks.mode() != Mode::READ).then_some(token);
+                for lock in locks.iter() {
+                    *self.held.entry(lock).or_default() += 1;
+                    self.cache(lock, fx);
+                    fx.notify(LockEvent::Granted { lock, token });
+                    self.monitor(lock, fx);
+                }
+            }
+            (PendingRequest::Acquire(locks), Answer::Refused | Answer::Cancelled)
+                if self.settings.blocking_queries =>
+            {
+                self.over(sequence, fx);
+                self.rejected(locks.only(), fx);
+            }
+            (PendingRequest::Release(lock), _) if self.unreported.contains(&sequence) => {
+                self.unreported.remove(&sequence);
+                self.over(sequence, fx);
+                self.unlocked(lock, fx);
+                self.resume_acquires(lock, fx);
+            }
+            (PendingRequest::Acquire(locks), Answer::Queued) => {
+                self.asked.insert(sequence, PendingRequest::Waits(locks));
+                if self.settings.acquire_timeout.is_zero() {
+                    return self.give_up(sequence, fx);
+                }
+                fx.arm(RaftClientTimer::Query, Clock::Monotonic, self.settings.query_every);
+            }
+            (
+                PendingRequest::Acquire(locks)
+                | PendingRequest::Waits(locks)
+                | PendingRequest::GivenUp(locks),
+                Answer::Refused | Answer::Cancelled,
+            ) => {
+                self.over(sequence, fx);
+                for lock in locks.iter() {
+                    fx.notify(LockEvent::Refused { lock, definite: true });
+                }
+            }
+            (PendingRequest::Release(lock), answer) => {
+                self.over(sequence, fx);
+                let done = answer == Answer::Released;
+                let outcome = if done { Completion::Done } else { Completion::Failed };
+                fx.notify(LockEvent::Released { lock, outcome });
+                self.unlocked(lock, fx);
+            }
+            // This is the answer to the acquire: cancelled, or decided before.
+            (PendingRequest::Cancel(acquire), answer) => {
+                self.asked.remove(&sequence);
+                self.answered(acquire, answer, fx);
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn over(&mut self, sequence: Sequence, fx: &mut Fx) {
+        self.asked.remove(&sequence);
+        self.outage.limited.remove(&sequence);
+        self.outage.interrupted.remove(&sequence);
+        fx.disarm(RaftClientTimer::GiveUp(sequence));
+    }
+
+    /// Gives up an acquire after its timeout. The log decides if it was granted before.
+    pub(super) fn give_up(&mut self, sequence: Sequence, fx: &mut Fx) {
+        let Some(asked) = self.asked.get(&sequence).cloned() else {
+            return;
+        };
+        if let PendingRequest::Release(lock) = asked {
+            return self.fail_release(sequence, lock, fx);
+        }
+        let (PendingRequest::Acquire(locks) | PendingRequest::Waits(locks)) = asked else {
+            return;
+        };
+        if self.session().is_some() {
+            self.asked.insert(sequence, PendingRequest::GivenUp(locks));
+            self.ask(PendingRequest::Cancel(sequence), fx);
+        } else {
+            // It was never sent.
+            self.asked.remove(&sequence);
+            for lock in locks.iter() {
+                fx.notify(LockEvent::Refused { lock, definite: true });
+            }
+        }
+    }
+
+    /// Asks for the holder of a lock that it waits for: the grant may have been lost on its way, or
+    /// the leader that was to send it.
+    pub(super) fn query(&mut self, fx: &mut Fx) {
+        let waits = self.asked.values().find_map(|asked| match asked {
+            PendingRequest::Waits(locks) => locks.iter().next(),
+            _ => None,
+        });
+        let Some(lock) = self.confirms.map(|(lock, _)| lock).or(waits) else {
+            self.questioning = false;
+            return;
+        };
+        self.question += 1;
+        self.questioning = true;
+        self.transmit(self.leader, RaftMessage::Query(Query { number: self.question, lock }), fx);
+        fx.arm(RaftClientTimer::Query, Clock::Monotonic, self.settings.query_every);
+        self.retry_later(fx);
+    }
+
+    pub(super) fn learn(&mut self, Holder { number, lock, holder }: Holder, fx: &mut Fx) {
+        // Servers may take longer than until the question is repeated, and an answer to any of them will do.
+        let confirms = self.confirms.is_some_and(|(asked, first)| asked == lock && number >= first);
+        if number != self.question && !confirms {
+            return;
+        }
+        self.questioning = false;
+        let mine = holder
+            .filter(|(owner, session, ..)| *owner == self.me && self.session() == Some(*session));
+        if confirms {
+            self.confirmed(lock, mine.is_some(), fx);
+        } else if let Some((_, _, sequence, token)) = mine {
+            match self.rechecks_by_query() {
+                true => self.answered(sequence, Answer::Granted { token }, fx),
+                false => self.replied(sequence, Answer::Granted { token }, fx),
+            }
+        }
+    }
+}
