@@ -13,6 +13,7 @@ use super::message::{AttemptId, Tokens};
 use super::server::{ServerDisk, TwoPhaseServer};
 use super::settings::TwoPhaseSettings;
 use super::{attempt_number, attempt_of};
+use locklab_contract::contract::Input;
 use locklab_contract::contract::specification::{Abstraction, Formulas, Part, Step, Value};
 use locklab_contract::id::{LockId, ServerId};
 use messages::Message;
@@ -32,23 +33,34 @@ pub(super) fn broken_rule(step: &Step<'_, TwoPhaseServer>) -> Option<&'static st
         // A coordinator's volatile state changes with the first part.
         let before = if part.is_first { step.before } else { step.after };
         let coordinators = [before, step.after].map(TwoPhaseServer::as_coordinator);
+        if is_stutter(step, part, coordinators) {
+            return None;
+        }
         let sets = lock_sets(part, coordinators);
         let holds = part.before.ledger.holds().keys().chain(part.after.ledger.holds().keys());
         let locks = sets.values().flatten().chain(holds).copied().chain([LockId::at(0)]);
         BTreeSet::from_iter(locks).into_iter().find_map(|lock| {
             let messages = messages::of(step, part, lock);
-            let (settings, id) = step.after.identity();
-            RULES.broken_rule(&View {
-                settings,
-                id,
-                part,
-                coordinators,
-                sets: &sets,
-                messages,
-                lock,
-            })
+            let attempts = attempts(part, &sets, &messages);
+            let ((settings, id), sets) = (step.after.identity(), &sets);
+            let view = View { settings, id, part, coordinators, sets, attempts, messages, lock };
+            RULES.broken_rule(&view)
         })
     })
+}
+
+/// Returns true if a part changes and sends nothing that the specification mentions, as a renewal does.
+fn is_stutter(
+    step: &Step<'_, TwoPhaseServer>,
+    part: &Part<'_, TwoPhaseServer>,
+    coordinators: [Option<&Coordinator>; 2],
+) -> bool {
+    let [old, new] =
+        coordinators.map(|it| it.map(|it| (it.last(), &it.voting, &it.unacknowledged)));
+    part.change.is_none()
+        && !matches!(step.input, Input::Started(_))
+        && old == new
+        && messages::of(step, part, LockId::at(0)).len() == 1
 }
 
 /// Returns true if a new server has the persistent state of this disk, and no other knowledge.
@@ -90,6 +102,24 @@ fn lock_sets(
     sets
 }
 
+/// Returns the attempts that the server has a record of, and the last one below each floor.
+fn attempts(
+    part: &Part<'_, TwoPhaseServer>,
+    sets: &BTreeMap<AttemptId, Vec<LockId>>,
+    messages: &[Message],
+) -> Vec<u64> {
+    let mut all = Vec::from_iter(sets.keys().copied().map(attempt_number));
+    all.extend(messages.iter().filter_map(|message| message.floor?.checked_sub(1)));
+    for ledger in [&part.before.ledger, &part.after.ledger] {
+        all.extend(ledger.records().keys().copied().map(attempt_number));
+        all.extend(ledger.holds().values().map(|hold| attempt_number(hold.attempt)));
+        all.extend(ledger.floors().values().map(|floor| attempt_number(*floor) - 1));
+    }
+    all.sort_unstable();
+    all.dedup();
+    all
+}
+
 fn token_of(lock: LockId, tokens: Option<&Tokens>) -> u64 {
     tokens.and_then(|tokens| tokens.get(&lock)).map_or(0, |token| token.0)
 }
@@ -100,24 +130,12 @@ struct View<'a> {
     part: &'a Part<'a, TwoPhaseServer>,
     coordinators: [Option<&'a Coordinator>; 2],
     sets: &'a BTreeMap<AttemptId, Vec<LockId>>,
+    attempts: Vec<u64>,
     messages: Vec<Message>,
     lock: LockId,
 }
 
 impl View<'_> {
-    /// The attempts that the server has a record of, and the last one below each floor.
-    fn attempts(&self) -> Vec<u64> {
-        let ledgers = [&self.part.before.ledger, &self.part.after.ledger];
-        let holds =
-            ledgers.iter().filter_map(|it| it.holds().get(&self.lock)).map(|it| &it.attempt);
-        let records = ledgers.iter().flat_map(|ledger| ledger.records().keys());
-        let floors =
-            ledgers.iter().flat_map(|it| it.floors().values()).map(|it| attempt_number(*it));
-        let floors = floors.chain(self.messages.iter().filter_map(|message| message.floor));
-        let known = self.sets.keys().chain(records).chain(holds).map(|it| attempt_number(*it));
-        Vec::from_iter(BTreeSet::from_iter(known.chain(floors.map(|it| it.saturating_sub(1)))))
-    }
-
     fn takes_part(&self, server: ServerId, attempt: AttemptId) -> Option<bool> {
         Some(self.sets.get(&attempt)?.iter().any(|lock| self.settings.is_guard(server, *lock)))
     }
@@ -170,7 +188,7 @@ impl Abstraction for View<'_> {
                 (1..=(self.settings.coordinators + self.settings.participants) as u64).collect()
             }
             "Message" => (INPUT + 1..INPUT + self.messages.len() as u64).collect(),
-            _ => self.attempts(),
+            _ => self.attempts.clone(),
         }
     }
 

@@ -115,10 +115,20 @@ impl<'a> Evaluator<'a> {
         Self { formulas, abstraction, stack, frame: 0, constants }
     }
 
+    /// Most terms are leaves, which are not worth a call.
+    #[inline(always)]
     fn value(&mut self, term: &Term) -> Value {
         match term {
             Term::Literal(value) => *value,
             Term::Variable(place) => self.stack[self.frame + place],
+            Term::Defined(place, _) if let Some(value) = self.constants[*place] => value,
+            _ => self.compute(term),
+        }
+    }
+
+    fn compute(&mut self, term: &Term) -> Value {
+        match term {
+            Term::Literal(_) | Term::Variable(_) => self.value(term),
             Term::Declared(name, arguments) => self.declared(name, arguments),
             Term::Defined(place, arguments) => self.defined(*place, arguments),
             Term::Not(term) => match self.value(term) {
@@ -163,9 +173,6 @@ impl<'a> Evaluator<'a> {
     }
 
     fn defined(&mut self, place: usize, arguments: &[Term]) -> Value {
-        if let Some(value) = self.constants[place] {
-            return value;
-        }
         // An argument may bind variables of its own, so none is pushed until all are known.
         let mut values = [Value::Unknown; 4];
         for (value, argument) in values.iter_mut().zip(arguments) {

@@ -3,7 +3,7 @@
 use super::*;
 use crate::two_phase::message::{Decision, ParticipantVote, TwoPhaseMessage};
 use crate::two_phase::testing::{attempt, preparation, tokens};
-use locklab_contract::contract::{Effect, Effects, Input, InputOf, Node};
+use locklab_contract::contract::{Effect, Effects, InputOf, Node};
 use locklab_contract::id::{ClientId, Incarnation, NodeId};
 
 #[derive(Clone)]
