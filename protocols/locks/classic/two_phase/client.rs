@@ -26,11 +26,11 @@ use std::collections::BTreeMap;
 pub enum TwoPhaseClientTimer {
     /// The request has no answer yet, and is repeated.
     Repeat(u32),
-    /// The wait after a refusal is over: the client tries again.
+    /// The backoff after a refusal has ended, and the client retries.
     Retry(u32),
     /// The claim that began with this request took too long.
     GiveUp(u32),
-    /// The validity that counts from the message of this number is over. The copies of a request
+    /// The validity that counts from the message of this number has ended. The copies of a request
     /// and the renewals of its locks are numbered together.
     Validity(LockId, u32, u32),
     /// The next renewal is due.
@@ -53,7 +53,7 @@ pub struct TwoPhaseClaim {
     age: Age,
     /// The number of copies of the request that were sent.
     copies: u32,
-    /// The number of these copies that are too old: the validity that counts from them is over.
+    /// The number of these copies whose validity has ended.
     outdated: u32,
     refusals: u32,
     /// Set if a request that was given up may still take effect.
@@ -70,7 +70,7 @@ pub struct Client {
     me: Owner,
     /// The number of the newest request.
     number: u32,
-    /// The newest age that it has heard of.
+    /// The newest age that it has received.
     newest: u64,
     /// The claims, by the number of the first request of each.
     claims: BTreeMap<u32, TwoPhaseClaim>,
@@ -128,8 +128,8 @@ impl Client {
         };
         self.claims.insert(first, claim);
         if self.settings.conflict.has_timeouts() {
-            let patience = self.settings.acquire_timeout;
-            fx.arm(TwoPhaseClientTimer::GiveUp(first), Clock::Monotonic, patience);
+            let timeout = self.settings.acquire_timeout;
+            fx.arm(TwoPhaseClientTimer::GiveUp(first), Clock::Monotonic, timeout);
         }
         self.ask(first, fx);
     }
@@ -178,7 +178,7 @@ impl Client {
 
     fn granted(&mut self, request: TwoPhaseRequest, tokens: Tokens, copy: u32, fx: &mut Fx) {
         if request.owner != self.me {
-            // A grant to an earlier life ends with its lease.
+            // A grant to a previous incarnation is left to expire.
             return;
         }
         let Some(first) = self.asking(request) else {
@@ -202,7 +202,7 @@ impl Client {
         for lock in tokens.keys() {
             self.hold(*lock, &claim, copy, fx);
             if claim.copies > 1 {
-                // Some of the validity is over by now.
+                // Part of the validity has already elapsed.
                 self.renew(*lock, request.number, fx);
             }
         }
@@ -221,8 +221,9 @@ impl Client {
         fx.arm(TwoPhaseClientTimer::Retry(claim.number), Clock::Monotonic, backoff);
     }
 
-    /// Stops waiting for the answer to the current request. If it was sent more than once, an
-    /// earlier life of the coordinator may have granted another copy: its locks are released.
+    /// Stops waiting for the reply to the current request. If it was sent more than once, a
+    /// previous incarnation of the coordinator may have granted another copy: its locks are
+    /// released.
     fn leave(&mut self, first: u32, fx: &mut Fx) {
         self.disarm_asking(first, fx);
         let Some(claim) = self.claims.get_mut(&first) else { return };
@@ -273,7 +274,7 @@ impl Client {
         }
     }
 
-    /// Removes a claim, and disarms its timers. The validity goes on counting for granted locks.
+    /// Removes a claim, and disarms its timers. The validity keeps running for granted locks.
     fn end_claim(&mut self, first: u32, definitely: bool, fx: &mut Fx) -> Option<TwoPhaseClaim> {
         let claim = self.claims.remove(&first)?;
         if self.settings.conflict.has_timeouts() {
@@ -319,7 +320,9 @@ impl Client {
             }
             TwoPhaseClientTimer::Renew(lock, number) => self.renew(lock, number, fx),
             TwoPhaseClientTimer::Again(lock, number) => self.again(lock, number, fx),
-            TwoPhaseClientTimer::ReleaseOver(lock, number) => self.release_over(lock, number, fx),
+            TwoPhaseClientTimer::ReleaseOver(lock, number) => {
+                self.release_timed_out(lock, number, fx)
+            }
         }
     }
 }

@@ -66,7 +66,7 @@ impl Conformance for TwoPhase {
             (format!(", {conflict:?}, quick"), quick),
             (format!(", {conflict:?}, spread"), spread),
         ];
-        // These make a difference only where clients stand in line; elsewhere they repeat the rest.
+        // These variants differ from the others only if clients queue.
         if conflict == ConflictPolicy::Wait {
             let patient = TwoPhaseSettings { acquire_timeout: 20_000 * MILLI, ..usual };
             let precise = TwoPhaseSettings { drift_percent: 5, ..usual };

@@ -69,12 +69,12 @@ impl Coordinator {
         }
     }
 
-    /// Returns the life that it is in.
+    /// Returns its incarnation.
     pub fn life(&self) -> Incarnation {
         self.last.life
     }
 
-    /// Returns the attempt that began last in this life.
+    /// Returns the attempt that began last in this incarnation.
     pub fn last(&self) -> AttemptId {
         self.last
     }
@@ -94,8 +94,8 @@ impl Coordinator {
         &self.log
     }
 
-    /// Recovers at the start of a life. Writes of an earlier life become durable before any node
-    /// relies on them; commits in the log are sent again; all other attempts are presumed aborted.
+    /// Recovers after a start. Unsynced writes become durable before any node relies on them,
+    /// logged commits are retransmitted, and all other attempts are presumed aborted.
     pub(super) fn start(&mut self, life: Incarnation, fx: &mut Fx) {
         self.last.life = life;
         fx.sync();
@@ -104,7 +104,7 @@ impl Coordinator {
             // The number of copies that had arrived is forgotten; it was at least one.
             let granted = CommitStage::Granted { tokens: commit.tokens, copy: 1 };
             self.requests.insert(commit.request, granted);
-            self.tell_commit(attempt, fx);
+            self.send_commit(attempt, fx);
         }
     }
 
@@ -135,7 +135,7 @@ impl Coordinator {
         match self.requests.get(request) {
             None => self.requests.insert(request, CommitStage::Refused),
             Some(CommitStage::Voting(attempt)) => self.abort(*attempt, fx),
-            // The client hears of the grant, and releases the locks.
+            // The client receives the grant, and releases the locks.
             Some(CommitStage::Granted { .. }) => self.answer(request, fx),
             Some(CommitStage::Refused) => {}
         }
@@ -168,9 +168,9 @@ impl Coordinator {
         fx.notify(Milestone::Began);
         let (asked, yes) = (BTreeSet::new(), BTreeMap::new());
         self.voting.insert(attempt, VotingRound { request, age, locks, copy, asked, yes });
-        if let Some(patience) = self.settings.patience() {
+        if let Some(timeout) = self.settings.patience() {
             let timer = CoordinatorTimer::Votes(attempt);
-            fx.arm(ServerTimer::Coordinator(timer), Clock::Monotonic, patience);
+            fx.arm(ServerTimer::Coordinator(timer), Clock::Monotonic, timeout);
         }
         self.prepare(attempt, fx);
     }
@@ -195,7 +195,8 @@ impl Coordinator {
         }
     }
 
-    /// Returns the oldest attempt that may not be over yet; this one, if all before it are over.
+    /// Returns the oldest attempt that may be unfinished, which is this one if all earlier ones
+    /// have ended.
     fn floor(&self, attempt: AttemptId) -> AttemptId {
         let voting = self.voting.keys().next();
         let telling = self.log.commits().keys().next();
@@ -233,7 +234,7 @@ impl Coordinator {
     }
 
     /// Begins the second phase with a commit, because all participants have voted yes. The decision
-    /// is durable before any other node hears of it.
+    /// is durable before any other node is notified.
     fn commit(&mut self, attempt: AttemptId, fx: &mut Fx) {
         let Some(VotingRound { request, yes, locks, copy, .. }) = self.end_voting(attempt, fx)
         else {
@@ -249,7 +250,7 @@ impl Coordinator {
         fx.sync();
         fx.notify(Milestone::Decided);
         self.unacknowledged.insert(attempt, self.settings.guards_of(&locks));
-        self.tell_commit(attempt, fx);
+        self.send_commit(attempt, fx);
         self.requests.insert(request, CommitStage::Granted { tokens, copy });
         self.answer(request, fx);
     }
@@ -274,7 +275,7 @@ impl Coordinator {
     }
 
     /// Sends a commit to all participants that have not acknowledged it.
-    fn tell_commit(&mut self, attempt: AttemptId, fx: &mut Fx) {
+    fn send_commit(&mut self, attempt: AttemptId, fx: &mut Fx) {
         let (Some(commit), Some(guards)) =
             (self.log.get(attempt), self.unacknowledged.get(&attempt))
         else {
@@ -322,7 +323,7 @@ impl Coordinator {
     pub(super) fn fire(&mut self, timer: CoordinatorTimer, fx: &mut Fx) {
         match timer {
             CoordinatorTimer::Votes(attempt) => self.abort(attempt, fx),
-            CoordinatorTimer::Acknowledgements(attempt) => self.tell_commit(attempt, fx),
+            CoordinatorTimer::Acknowledgements(attempt) => self.send_commit(attempt, fx),
         }
     }
 

@@ -12,7 +12,7 @@ impl Hosted for TwoPhase {
     const AFTER_REFUSAL: Duration = Duration::from_millis(100);
     const AGAIN: Option<Duration> = None;
 
-    /// Makes the second client a little slower, so that the two do not refuse each other for ever.
+    /// Makes the second client a little slower, so that the two do not refuse each other forever.
     fn client_timer(id: ClientId, span: Span) -> Duration {
         let slower = if id == ClientId(2) { Duration::from_millis(37) } else { Duration::ZERO };
         span.shortest + slower
@@ -54,7 +54,8 @@ fn effects_of(protocol: TwoPhase) -> usize {
     calm.effects
 }
 
-/// Plays a crash at every effect, with a restart after this time, or never. Returns their number.
+/// Injects a crash at every effect, with a restart after this time, or never. Returns the number of
+/// crashes.
 fn crashes(back_after: Option<Duration>, served: bool) -> usize {
     let policies = [
         ConflictPolicy::Refuse,
@@ -83,17 +84,17 @@ fn crashes(back_after: Option<Duration>, served: bool) -> usize {
 }
 
 #[test]
-fn a_crash_at_any_effect_that_comes_back_at_once_breaks_nothing() {
+fn a_crash_at_any_effect_with_an_immediate_restart_is_safe() {
     assert!(crashes(Some(Duration::ZERO), true) > 1_000);
 }
 
 #[test]
-fn a_crash_at_any_effect_that_comes_back_late_breaks_nothing() {
+fn a_crash_at_any_effect_with_a_late_restart_is_safe() {
     assert!(crashes(Some(Duration::from_secs(3)), true) > 1_000);
 }
 
 /// A server that is gone for good may leave the others blocked, but never in disagreement.
 #[test]
-fn a_crash_at_any_effect_for_good_breaks_no_agreement() {
+fn a_permanent_crash_at_any_effect_preserves_agreement() {
     assert!(crashes(None, false) > 1_000);
 }

@@ -9,11 +9,12 @@ use std::collections::BTreeMap;
 /// The state of an attempt, as a participant knows it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Record {
-    /// The participant has voted yes, or is about to: it is in doubt until it hears the decision.
+    /// The participant has voted yes, or is about to: it is in doubt until it receives the
+    /// decision.
     Prepared(PreparedAttempt),
     /// The attempt was committed, with these tokens.
     Committed(Tokens),
-    /// The participant will never vote yes on it, and has told another participant so.
+    /// The participant will never vote yes on it, and has promised that to another participant.
     Renounced,
 }
 
@@ -74,7 +75,7 @@ impl Ledger {
         Self { tokens, ..Self::default() }
     }
 
-    /// Returns, for each known coordinator, the attempt before which all are over.
+    /// Returns, for each known coordinator, the attempt before which all have ended.
     pub fn floors(&self) -> &BTreeMap<ServerId, AttemptId> {
         &self.floors
     }

@@ -88,8 +88,8 @@ use locklab_contract::family::CompiledFamily;
 use locklab_contract::id::{Incarnation, ServerId};
 use message::AttemptId;
 
-/// The bits of an attempt's number that hold the life of its coordinator, and those that hold its
-/// number in that life. The bits above them hold the coordinator.
+/// The widths of the incarnation and of the sequence number in an attempt's number. The remaining
+/// high bits hold the coordinator.
 const BITS: (u32, u32) = (24, 32);
 
 /// Returns one number for an attempt, which sorts like the attempt.
@@ -120,7 +120,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_attempt_and_its_number_say_the_same() {
+    fn attempt_numbers_round_trip_and_preserve_order() {
         let attempt = |coordinator, life, number| AttemptId {
             coordinator: ServerId(coordinator),
             life: Incarnation(life),

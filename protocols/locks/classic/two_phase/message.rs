@@ -11,22 +11,21 @@ use std::fmt;
 /// A request of a client for a set of locks. Each retry is a new request; a copy keeps its number.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct TwoPhaseRequest {
-    /// The client that asks, in one of its lives.
+    /// The requesting client and its incarnation.
     pub owner: Owner,
     /// The number of the request, counted from 1 by its owner.
     pub number: u32,
 }
 
-/// The id of an attempt to commit one request (the transaction id of the papers). A coordinator
-/// gives it out, and no other attempt ever has it, because the life of a coordinator never comes
-/// again.
+/// The id of an attempt to commit one request (the transaction id of the papers). It is unique,
+/// because a coordinator never reuses an incarnation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct AttemptId {
     /// The coordinator, which decides it.
     pub coordinator: ServerId,
-    /// The life of the coordinator in which it began.
+    /// The coordinator's incarnation in which it began.
     pub life: Incarnation,
-    /// Its number, counted from 1 in that life.
+    /// Its number, counted from 1 in that incarnation.
     pub number: u32,
 }
 
@@ -53,8 +52,8 @@ pub struct Preparation {
     pub request: TwoPhaseRequest,
     /// The age of the claim.
     pub age: Age,
-    /// All locks of the attempt, also those of other participants: they tell which others take
-    /// part.
+    /// All locks of the attempt, including those of other participants. They determine who else
+    /// takes part.
     pub locks: Vec<LockId>,
     /// The oldest attempt of this coordinator that may not be over. All before it are aborted, or
     /// committed and acknowledged by all participants.
@@ -95,23 +94,23 @@ pub enum TwoPhaseMessage {
     },
     /// A client does not want the answer to this request any more.
     Cancel(TwoPhaseRequest),
-    /// The coordinator tells the client that its request is committed.
+    /// The coordinator's reply that a request is committed.
     Granted {
         /// The request that is committed.
         request: TwoPhaseRequest,
         /// The locks, each with its token.
         tokens: Tokens,
-        /// The newest copy of the request that the coordinator had when it decided: no lease
-        /// began before that copy was sent. If an earlier life decided, the first copy.
+        /// The newest copy of the request that the coordinator had when it decided: no lease began
+        /// before that copy was sent. If a previous incarnation decided, it is the first copy.
         copy: u32,
-        /// The newest age that the coordinator has heard of.
+        /// The newest age that the coordinator has received.
         newest: u64,
     },
-    /// The coordinator tells the client that its request is aborted.
+    /// The coordinator's reply that a request is aborted.
     Refused {
         /// The request that is aborted.
         request: TwoPhaseRequest,
-        /// The newest age that the coordinator has heard of.
+        /// The newest age that the coordinator has received.
         newest: u64,
     },
     /// First phase: the coordinator asks for a vote.
@@ -171,8 +170,8 @@ impl fmt::Display for TwoPhaseRequest {
     }
 }
 
-/// Shown as `T4`, or as `T2.4` in the coordinator's second life; attempts of any coordinator but
-/// the first one name it, as in `T4@s2`.
+/// Shown as `T4`, or as `T2.4` in the coordinator's second incarnation; attempts of any coordinator
+/// but the first one name it, as in `T4@s2`.
 impl fmt::Display for AttemptId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.life.0 {

@@ -67,7 +67,7 @@ impl Participant {
         &self.ledger
     }
 
-    /// Returns the life that it is in.
+    /// Returns its incarnation.
     pub fn life(&self) -> Incarnation {
         self.life
     }
@@ -77,8 +77,8 @@ impl Participant {
         &self.waiting
     }
 
-    /// Recovers at the start of a life. Writes of an earlier life become durable before any node
-    /// relies on them; attempts in doubt are in doubt again, with their locks; leases begin anew.
+    /// Recovers after a start. Unsynced writes become durable before any node relies on them,
+    /// prepared attempts are in doubt again with their locks, and leases restart.
     pub(super) fn start(&mut self, life: Incarnation, fx: &mut Fx) {
         self.life = life;
         fx.sync();
@@ -108,7 +108,7 @@ impl Participant {
             Some(Record::Renounced) => {
                 fx.send(attempt.coordinator, TwoPhaseMessage::Vote(attempt, ParticipantVote::No))
             }
-            // A late copy: it was over before this participant heard of a newer one.
+            // A late copy of an attempt that has already ended.
             None if self.ledger.is_over(attempt) => {}
             None if self.waiting.iter().any(|other| other.attempt == attempt) => {}
             None => {
@@ -118,8 +118,8 @@ impl Participant {
         }
     }
 
-    /// Takes attempts out of the line of which their coordinator says that they are over: the abort was here before the
-    /// request for a vote.
+    /// Dequeues the attempts that have ended according to their coordinator. Their aborts overtook
+    /// their requests for a vote.
     fn forget_before(&mut self, floor: AttemptId, fx: &mut Fx) {
         let is_over =
             |attempt: AttemptId| attempt.coordinator == floor.coordinator && attempt < floor;
@@ -129,10 +129,10 @@ impl Participant {
             return;
         }
         for attempt in over {
-            self.leave_line(attempt, fx);
+            self.dequeue(attempt, fx);
         }
-        self.call_next(fx);
-        self.report_line(fx);
+        self.reconsider_queue(fx);
+        self.report_queue(fx);
     }
 
     /// Prepares an attempt, lets it wait, or votes no.
@@ -142,7 +142,7 @@ impl Participant {
             Verdict::Prepare => {
                 self.promise(wanted, fx);
                 // Waiting attempts may now wait for another one.
-                self.call_next(fx);
+                self.reconsider_queue(fx);
             }
             Verdict::Refuse => {
                 fx.send(attempt.coordinator, TwoPhaseMessage::Vote(attempt, ParticipantVote::No))
@@ -150,16 +150,16 @@ impl Participant {
             Verdict::Wait => {
                 self.waiting.push(wanted);
                 if self.settings.conflict.has_timeouts() {
-                    let patience = self.settings.wait_timeout;
-                    self.arm(ParticipantTimer::Waiting(attempt), patience, fx);
+                    let timeout = self.settings.wait_timeout;
+                    self.arm(ParticipantTimer::Waiting(attempt), timeout, fx);
                 }
                 self.wound(attempt, fx);
-                self.report_line(fx);
+                self.report_queue(fx);
             }
         }
     }
 
-    /// Decides on an attempt by the policy, given the attempts that stand in line before it.
+    /// Applies the conflict policy to an attempt, given the attempts that are queued before it.
     fn judge(&self, wanted: &Preparation, line: &[Preparation]) -> Verdict {
         let conflict = self.settings.conflict;
         let mine = self.mine(wanted);
@@ -212,8 +212,8 @@ impl Participant {
         self.doubt(attempt, fx);
     }
 
-    /// Goes through the line once more, because locks came free.
-    fn call_next(&mut self, fx: &mut Fx) {
+    /// Reconsiders the queued attempts, because locks have become free.
+    fn reconsider_queue(&mut self, fx: &mut Fx) {
         if self.waiting.is_empty() {
             return;
         }
@@ -221,8 +221,8 @@ impl Participant {
         if queue::by_age(self.settings.conflict) {
             line.sort_by_key(|wanted| wanted.age);
         }
-        // The locks that those before it wait for. In a long line of which most wait for others, nobody need look through
-        // it for each of them.
+        // The locks that earlier attempts wait for. This set avoids a scan of the queue for each
+        // attempt.
         let mut claimed = BTreeSet::new();
         for wanted in line {
             let attempt = wanted.attempt;
@@ -240,11 +240,11 @@ impl Participant {
             }
             self.disarm_waiting(attempt, fx);
         }
-        self.report_line(fx);
+        self.report_queue(fx);
     }
 
-    /// Takes an attempt out of the line. Returns true if it stood there.
-    fn leave_line(&mut self, attempt: AttemptId, fx: &mut Fx) -> bool {
+    /// Dequeues an attempt. Returns true if it was queued.
+    fn dequeue(&mut self, attempt: AttemptId, fx: &mut Fx) -> bool {
         let before = self.waiting.len();
         self.waiting.retain(|wanted| wanted.attempt != attempt);
         let stood = self.waiting.len() < before;
@@ -262,10 +262,10 @@ impl Participant {
 
     /// Aborts an attempt that has waited for too long: without a vote, it may do so alone.
     fn abort_alone(&mut self, attempt: AttemptId, fx: &mut Fx) {
-        if self.leave_line(attempt, fx) {
+        if self.dequeue(attempt, fx) {
             fx.send(attempt.coordinator, TwoPhaseMessage::Vote(attempt, ParticipantVote::No));
-            self.call_next(fx);
-            self.report_line(fx);
+            self.reconsider_queue(fx);
+            self.report_queue(fx);
         }
     }
 
@@ -281,7 +281,7 @@ impl Participant {
                 self.begin_lease(lock, fx);
             }
             self.end_doubt(attempt, fx);
-            self.report_line(fx);
+            self.report_queue(fx);
         }
         fx.send(attempt.coordinator, TwoPhaseMessage::Acknowledge(attempt));
     }
@@ -292,10 +292,10 @@ impl Participant {
         if let Some(Record::Prepared(_)) = self.ledger.record(attempt) {
             self.write(LedgerChange::Abort(attempt), fx);
             self.end_doubt(attempt, fx);
-            self.call_next(fx);
-        } else if self.leave_line(attempt, fx) {
-            self.call_next(fx);
-            self.report_line(fx);
+            self.reconsider_queue(fx);
+        } else if self.dequeue(attempt, fx) {
+            self.reconsider_queue(fx);
+            self.report_queue(fx);
         }
     }
 
@@ -318,7 +318,7 @@ impl Participant {
 
     /// Reports which attempts wait for which others, if that changed. An attempt that is being
     /// wounded is not waited for.
-    fn report_line(&mut self, fx: &mut Fx) {
+    fn report_queue(&mut self, fx: &mut Fx) {
         let wounds = self.settings.conflict == ConflictPolicy::WoundWait;
         let mut line = Vec::new();
         for wanted in &self.waiting {

@@ -35,7 +35,7 @@ pub struct TwoPhase {
 }
 
 impl TwoPhase {
-    /// Returns the lock with this policy for conflicts, and with the usual settings. The bare one
+    /// Returns the lock with this policy for conflicts, and with the default settings. The bare one
     /// has no lease.
     pub fn with(conflict: ConflictPolicy) -> Self {
         let usual = TwoPhaseSettings::default();
@@ -71,7 +71,7 @@ impl Family for Locks {
         ]
     }
 
-    /// Returns whatever has to do with time for the lock that has neither lease nor timeout.
+    /// Returns the timing settings, for the lock that has neither a lease nor timeouts.
     fn unused(protocol: &TwoPhase) -> Vec<&'static str> {
         match protocol.settings.conflict.has_timeouts() {
             true => Vec::new(),
@@ -101,7 +101,7 @@ impl Family for Locks {
         })
     }
 
-    /// Removes the lease if the settings say so, or if nothing ever times out.
+    /// Removes the lease if the settings disable it, or if nothing ever times out.
     fn settled(protocol: TwoPhase) -> Result<TwoPhase, (String, String)> {
         let TwoPhaseSettings { without_lease, conflict, .. } = protocol.settings;
         let lease = protocol.settings.lease.filter(|_| !without_lease && conflict.has_timeouts());

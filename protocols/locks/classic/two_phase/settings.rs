@@ -17,12 +17,12 @@ const ROUNDING: Duration = Duration::from_millis(2);
 /// of its commit.
 const SYNCS: u32 = 3;
 
-/// The number of clients that may contend and still all get a lock soon enough: first for clients
-/// that retry at random, then for those that stand in line.
+/// The maximum number of contending clients for which progress is promised: first with random
+/// retries, then with a queue.
 const CONTENDERS: (u32, u32) = (3, 5);
 
-/// The time that a message may take if several clients stand in line.
-const SWIFT: Duration = Duration::from_millis(30);
+/// The maximum message delay if several clients are queued.
+const MAX_CONTENDED_DELAY: Duration = Duration::from_millis(30);
 
 /// What a participant does when an attempt requests a lock that another attempt holds.
 #[derive(
@@ -245,7 +245,7 @@ impl TwoPhaseSettings {
     ///
     /// All promises about decisions and tokens rest on disks that keep synced writes, and on
     /// nothing else. The beliefs of holders rest on the lease. Without one, only the owner ends a
-    /// grant, so beliefs need no clocks, but a dead owner keeps its locks for ever. With one, its
+    /// grant, so beliefs need no clocks, but a dead owner keeps its locks forever. With one, its
     /// locks come free, and beliefs are as good as clocks and pauses allow.
     pub(super) fn promises(&self) -> Vec<Promise> {
         let disks = Assumption::DisksKeepSyncedWrites;
@@ -284,8 +284,8 @@ impl TwoPhaseSettings {
         promises
     }
 
-    /// Promises progress, in two ways: while owners may die or lose touch, if there is time for a
-    /// lease to run out, and while nothing of that kind happens, whatever the lease is.
+    /// Promises progress in two cases: if owners can crash or be partitioned and there is time for
+    /// a lease to expire, and with any lease if neither happens.
     fn progress(&self, lease: Duration) -> Vec<Promise> {
         let validity = self.validity().unwrap_or_default();
         let usable = self.acquire_timeout.min(validity);
@@ -294,7 +294,8 @@ impl TwoPhaseSettings {
             return Vec::new();
         }
         let most = if self.conflict.waits() { CONTENDERS.1 } else { CONTENDERS.0 };
-        // A client that gives up goes to the end of the line: the others must be done before.
+        // A client that times out rejoins the end of the queue, so the others must finish before
+        // that.
         let hold = match self.conflict.waits() {
             true => (lease / 10).min(self.acquire_timeout / 5),
             false => lease / 10,
@@ -308,10 +309,10 @@ impl TwoPhaseSettings {
             Assumption::StorageComesBack,
             Assumption::UsualDelayAtMost(link),
             Assumption::SyncAtMost(link),
-            Assumption::UsualLossAtMostPercent(self.most_loss()),
+            Assumption::UsualLossAtMostPercent(self.max_loss_percent()),
             Assumption::DisksKeepSyncedWrites,
         ];
-        // Whoever is in doubt asks for the decision, and the locks are free after that.
+        // A participant in doubt queries the decision, and then frees the locks.
         let doubts = self.doubt_timeout * 2 + self.patience().unwrap_or_default();
         let within = |recovery, others: &[Assumption]| {
             Promise::progress(self.pace(recovery), &[&fair, others])
@@ -337,7 +338,7 @@ impl TwoPhaseSettings {
             repeat: self.repeat.max(self.vote_timeout),
             patience: self.acquire_timeout.min(self.patience().unwrap_or(Duration::MAX)),
             line: self.conflict.waits(),
-            // Who leaves a line without an order by age comes back behind all others, for ever.
+            // Without an order by age, a client that leaves the queue can starve behind the others.
             poll: (self.conflict != ConflictPolicy::Wait).then(|| self.backoff(u32::MAX).longest),
         }
     }
@@ -352,11 +353,11 @@ impl TwoPhaseSettings {
         (left.saturating_sub(lease / 3) / 3).min(left / 5)
     }
 
-    /// Returns the number of messages in a hundred that may be lost. Requests for votes and votes
-    /// are sent only once, so most of them must arrive, for all participants. A lost commit blocks
-    /// a lock until it is repeated, and a client that gives up too soon after that goes to the end
-    /// of the line.
-    fn most_loss(&self) -> u32 {
+    /// Returns the percentage of messages that may be lost. Requests for votes and votes are sent
+    /// only once, so most of them must arrive, for all participants. A lost commit blocks a lock
+    /// until it is repeated, and a client that gives up too soon after that goes to the end of the
+    /// queue.
+    fn max_loss_percent(&self) -> u32 {
         let votes = 15 / u32::try_from(self.participants).unwrap_or(u32::MAX).max(1);
         let copies = self.acquire_timeout.as_nanos() / self.repeat.as_nanos().max(1);
         votes.min(u32::try_from(copies).unwrap_or(u32::MAX)).min(10)
@@ -364,18 +365,18 @@ impl TwoPhaseSettings {
 
     /// Returns the time that a message may take if attempts are to end in time.
     ///
-    /// A grant comes four messages after the request, and the section is over after four more. The
+    /// A grant comes four messages after the request, and the section ends after four more. The
     /// vote of a participant takes two messages, which must fit in the coordinator's timeout; if
     /// participants are asked one after the other, all their votes must. All of this must take much
-    /// less than the lease, and end before the client gives up. If clients stand in line, it adds
-    /// up for all of them, together with their sections, and all must have their turn within half a
+    /// less than the lease, and end before the client gives up. If clients are queued, it adds up
+    /// for all of them, together with their sections, and all must have their turn within half a
     /// minute.
     fn slowest_link(&self, lease: Duration) -> Duration {
         let participants = u32::try_from(self.participants).unwrap_or(u32::MAX);
         let asked = if self.conflict.in_order() { participants.max(1) } else { 1 };
         let vote = self.patience().unwrap_or(lease) / asked / 4;
         let line = match self.conflict.waits() {
-            true => (self.acquire_timeout / (6 + 3 * asked)).min(SWIFT),
+            true => (self.acquire_timeout / (6 + 3 * asked)).min(MAX_CONTENDED_DELAY),
             false => self.acquire_timeout / 6,
         };
         vote.min(line).min(lease / 20).min(self.validity().unwrap_or(lease) / 15)
@@ -388,7 +389,7 @@ mod tests {
     use locklab_contract::id::{ClientId, Owner};
 
     #[test]
-    fn servers_coordinate_first_and_guard_after_that() {
+    fn the_first_servers_are_coordinators_and_the_rest_participants() {
         let settings =
             TwoPhaseSettings { coordinators: 2, participants: 3, ..TwoPhaseSettings::default() };
         let coordinates = |server| settings.coordinates(ServerId(server));
@@ -407,7 +408,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_goes_round_the_coordinators() {
+    fn a_client_rotates_through_the_coordinators() {
         let settings = TwoPhaseSettings { coordinators: 2, ..TwoPhaseSettings::default() };
         let request =
             |client, number| TwoPhaseRequest { owner: Owner::first(ClientId(client)), number };
@@ -417,8 +418,8 @@ mod tests {
         assert_ne!(asked(1, 1), asked(2, 1), "they do not all begin with the same one");
     }
 
-    /// Syncs of a quarter of the lease each use up the validity of a grant before it comes: a search
-    /// found a client that lost its lock then, though nothing stood still.
+    /// Syncs of a quarter of the lease each use up the validity before the grant arrives, so a
+    /// client loses its lock without any pause.
     #[test]
     fn leases_are_kept_where_syncs_leave_time_to_renew_them() {
         let lease = Duration::from_secs(1);
@@ -434,7 +435,7 @@ mod tests {
     }
 
     #[test]
-    fn the_margin_covers_so_much_drift_and_no_more() {
+    fn the_margin_covers_drift_up_to_its_bound() {
         let settings = TwoPhaseSettings::default();
         let bound = settings.rate_bound();
         assert!(settings.slack(bound).is_some() && settings.slack(bound + 1).is_none());
@@ -445,7 +446,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_lease_nothing_is_promised_of_time() {
+    fn without_a_lease_no_promise_depends_on_timing() {
         let promised = |settings: TwoPhaseSettings, of| {
             settings.promises().iter().filter(|promise| promise.guarantee == of).count()
         };
@@ -458,7 +459,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_come_within_patience_and_validity() {
+    fn the_tolerated_delay_fits_the_timeouts_and_the_validity() {
         let lease = Duration::from_secs(10);
         let link = |settings: TwoPhaseSettings| settings.slowest_link(lease).as_millis();
         let usual = TwoPhaseSettings::default();
@@ -475,11 +476,11 @@ mod tests {
     }
 
     #[test]
-    fn the_more_must_vote_the_fewer_messages_may_be_lost() {
+    fn more_participants_tolerate_less_loss() {
         let usual = TwoPhaseSettings::default();
-        assert_eq!(usual.most_loss(), 5);
-        assert_eq!(TwoPhaseSettings { participants: 1, ..usual }.most_loss(), 10);
+        assert_eq!(usual.max_loss_percent(), 5);
+        assert_eq!(TwoPhaseSettings { participants: 1, ..usual }.max_loss_percent(), 10);
         let acquire_timeout = Duration::from_millis(300);
-        assert_eq!(TwoPhaseSettings { acquire_timeout, ..usual }.most_loss(), 1);
+        assert_eq!(TwoPhaseSettings { acquire_timeout, ..usual }.max_loss_percent(), 1);
     }
 }

@@ -4,12 +4,12 @@ use super::message::{Age, AttemptId, Preparation, Tokens, TwoPhaseMessage, TwoPh
 use locklab_contract::contract::{Effect, EffectList, Event};
 use locklab_contract::id::{ClientId, Incarnation, LockId, Owner, ServerId, Token};
 
-/// Returns an attempt of the first coordinator in its first life.
+/// Returns an attempt of the first coordinator in its first incarnation.
 pub(super) fn attempt(number: u32) -> AttemptId {
     AttemptId { coordinator: ServerId(1), life: Incarnation(1), number }
 }
 
-/// Returns a request of this client in its first life.
+/// Returns a request of this client in its first incarnation.
 pub(super) fn request(client: u32, number: u32) -> TwoPhaseRequest {
     TwoPhaseRequest { owner: Owner::first(ClientId(client)), number }
 }

@@ -24,7 +24,7 @@ pub(super) mod watch;
 
 use self::connection::Connection;
 use self::outage::Outage;
-use self::session::{Attempts, Standing};
+use self::session::{Attempts, SessionState};
 use self::watch::Watch;
 use super::lock_table::{Answer, Operation, Reply, Sequence, SessionId};
 use super::message::RaftMessage;
@@ -53,7 +53,7 @@ pub enum RaftClientTimer {
     Cached(LockId),
     /// The next blocking query on this lock.
     Watch(LockId),
-    /// The time at which a connection listener tells the application of a loss.
+    /// The time at which a connection listener notifies the application of a loss.
     Listener,
     /// The time at which the client closes a silent connection.
     ReadTimeout,
@@ -70,9 +70,9 @@ pub enum RaftClientTimer {
 pub enum PendingRequest {
     /// An acquire without an answer.
     Acquire(LockSet),
-    /// An acquire that stands in the queues of its locks.
+    /// An acquire that is queued for its locks.
     Waits(LockSet),
-    /// An acquire whose cancellation is on its way.
+    /// An acquire whose cancellation is in flight.
     GivenUp(LockSet),
     /// A release of a lock.
     Release(LockId),
@@ -106,10 +106,10 @@ pub struct RaftClient {
     /// The number of redirections that it has followed since it last waited.
     redirections: usize,
     retry: Retry,
-    /// Set if any server was heard from since the retry timer was armed.
+    /// Set if any server has responded since the retry timer was armed.
     heard: bool,
     connection: Connection,
-    standing: Standing,
+    standing: SessionState,
     attempts: Attempts,
     /// The number of the last command.
     sequence: Sequence,
@@ -120,11 +120,11 @@ pub struct RaftClient {
     questioning: bool,
     /// The locks that it holds, with the number of releases that free each.
     held: BTreeMap<LockId, u32>,
-    /// The locks of a session that is over, while the application has not been told.
+    /// The locks of an ended session, until the application is notified.
     lost: BTreeSet<LockId>,
     /// The lock of which it asks whether it is still its own, and the number of the first question about that.
     confirms: Option<(LockId, u64)>,
-    /// The locks of which the servers have said of late that they are its own.
+    /// The locks whose ownership the servers have recently confirmed.
     cached: BTreeSet<LockId>,
     /// The locks that it waits for or holds, if it uses blocking queries.
     watches: BTreeMap<LockId, Watch>,
@@ -150,7 +150,7 @@ impl RaftClient {
             retry: Retry::Never,
             heard: false,
             connection: Connection::default(),
-            standing: Standing::None,
+            standing: SessionState::None,
             attempts: Attempts::default(),
             sequence: Sequence::default(),
             asked: BTreeMap::new(),
@@ -171,7 +171,7 @@ impl RaftClient {
     /// Returns its session, if one is open.
     pub fn session(&self) -> Option<SessionId> {
         match self.standing {
-            Standing::Open(session) => Some(session),
+            SessionState::Open(session) => Some(session),
             _ => None,
         }
     }
@@ -191,7 +191,7 @@ impl RaftClient {
         &self.held
     }
 
-    fn hear(&mut self, from: ServerId, body: RaftMessage, fx: &mut Fx) {
+    fn on_message(&mut self, from: ServerId, body: RaftMessage, fx: &mut Fx) {
         match body {
             RaftMessage::Redirect(leader) => return self.redirected(from, leader, fx),
             RaftMessage::Disconnected => return self.disconnected(from, fx),
@@ -232,7 +232,7 @@ impl Node for RaftClient {
             Input::Started(incarnation) => self.me.incarnation = incarnation,
             Input::Command(command) => self.command(command, fx),
             Input::Message { .. } if self.is_asleep() => {}
-            Input::Message { from: NodeId::Server(from), body } => self.hear(from, body, fx),
+            Input::Message { from: NodeId::Server(from), body } => self.on_message(from, body, fx),
             Input::Drawn(jitter) => self.sleep(jitter, fx),
             Input::Fired(timer) => match timer {
                 RaftClientTimer::Retry => self.retry(fx),
@@ -246,7 +246,7 @@ impl Node for RaftClient {
                 RaftClientTimer::Cached(lock) => _ = self.cached.remove(&lock),
                 RaftClientTimer::Watch(lock) => self.watch_again(lock, fx),
                 RaftClientTimer::ReadTimeout => self.read_timed_out(fx),
-                RaftClientTimer::Listener => self.tell_of_losses(fx),
+                RaftClientTimer::Listener => self.report_losses(fx),
                 RaftClientTimer::Failover => self.is_attached = false,
                 RaftClientTimer::Unlock => self.release_suspended(fx),
             },
@@ -255,10 +255,10 @@ impl Node for RaftClient {
     }
 
     fn ask_owner(&mut self, lock: LockId, fx: &mut Effects<Self>) {
-        self.ask_whose(lock, fx);
+        self.check_ownership(lock, fx);
     }
 
-    /// Every server is told, and the one that leads does it.
+    /// The request goes to every server, and the leader executes it.
     fn operated(&self, act: OperatorAct) -> Vec<(NodeId, RaftMessage)> {
         let Some(session) = self.session() else { return Vec::new() };
         let operations = match act {

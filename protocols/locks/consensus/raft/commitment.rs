@@ -8,7 +8,7 @@ use locklab_contract::id::ServerId;
 impl RaftServer {
     /// Commits what a majority has, if it is of the current term: an entry of an older term could
     /// still be overwritten, and is committed with one that follows it (section 5.4.2, figure 8).
-    pub(super) fn advance(&mut self, out: &mut Outbox) {
+    pub(super) fn advance_commit_index(&mut self, out: &mut Outbox) {
         let State::Leader(leader) = &self.state else {
             return;
         };

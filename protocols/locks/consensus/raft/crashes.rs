@@ -54,16 +54,16 @@ fn crash_at_every_effect(power_failure: bool, back_after: Duration) {
 }
 
 #[test]
-fn a_process_that_dies_at_any_effect_and_restarts_breaks_nothing() {
+fn a_crash_at_any_effect_with_a_restart_is_safe() {
     crash_at_every_effect(false, Duration::ZERO);
 }
 
 #[test]
-fn a_power_failure_at_any_effect_breaks_nothing() {
+fn a_power_failure_at_any_effect_is_safe() {
     crash_at_every_effect(true, Duration::ZERO);
 }
 
 #[test]
-fn a_server_that_is_away_from_any_effect_on_breaks_nothing() {
+fn losing_a_server_at_any_effect_is_safe() {
     crash_at_every_effect(true, Duration::from_secs(2));
 }

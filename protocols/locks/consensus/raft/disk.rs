@@ -63,8 +63,8 @@ pub enum RaftChange {
 }
 
 impl RaftDisk {
-    /// Returns the disk of a server whose log has long been cut: a snapshot without locks stands for
-    /// it. All servers have the same.
+    /// Returns the disk of a long-running server, whose log is compacted into a snapshot without
+    /// locks.
     pub(super) fn aged(configuration: Configuration) -> Self {
         let term = Term(AGED);
         let last = Position { index: Index(AGED), term, digest: AGED };

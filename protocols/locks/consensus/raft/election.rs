@@ -36,7 +36,7 @@ impl RaftServer {
     pub(super) fn follow(&mut self, term: Term, leader: Option<ServerId>, out: &mut Outbox) {
         if term > self.kept.current_term {
             // One vote for each term, and a new one only in a new term.
-            self.keep(RaftChange::Vote { current_term: term, voted_for: None }, out);
+            self.persist(RaftChange::Vote { current_term: term, voted_for: None }, out);
         }
         if self.is_leader() {
             for timer in [
@@ -48,8 +48,7 @@ impl RaftServer {
             ] {
                 out.disarm(timer);
             }
-            // The next leader ends the sessions now. If this server leads again, it arms these
-            // timers anew.
+            // Only the leader expires sessions. This server rearms the timers if it leads again.
             for (id, session) in self.table.sessions() {
                 out.disarm(RaftTimer::Session(id, session.version));
             }
@@ -88,7 +87,7 @@ impl RaftServer {
     /// Begins a new term and asks for votes in it (section 5.2).
     fn elect(&mut self, kind: Election, out: &mut Outbox) {
         let current_term = self.kept.current_term.next();
-        self.keep(RaftChange::Vote { current_term, voted_for: Some(self.id) }, out);
+        self.persist(RaftChange::Vote { current_term, voted_for: Some(self.id) }, out);
         self.state = State::Candidate { votes: BTreeSet::from([self.id]) };
         self.request_votes(current_term, kind, out);
     }
@@ -133,7 +132,7 @@ impl RaftServer {
         if granted && !pre_vote {
             if self.kept.voted_for.is_none() {
                 let current_term = self.kept.current_term;
-                self.keep(RaftChange::Vote { current_term, voted_for: Some(from) }, out);
+                self.persist(RaftChange::Vote { current_term, voted_for: Some(from) }, out);
             }
             out.arm(RaftTimer::Election, self.settings.retry());
         }
@@ -171,7 +170,7 @@ impl RaftServer {
     }
 
     /// Steps down if this leader has not heard from a majority for an election timeout: another
-    /// server may lead by now, and clients had better look for it (dissertation, section 6.2).
+    /// server may lead by now, and clients should look for it (dissertation, section 6.2).
     pub(super) fn check_quorum(&mut self, out: &mut Outbox) {
         let State::Leader(leader) = &mut self.state else {
             return;

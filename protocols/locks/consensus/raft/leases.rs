@@ -112,7 +112,7 @@ impl RaftServer {
 
     /// Proposes the expiry of a session whose timer has fired. Only the log decides: a renewal
     /// that precedes the proposal there makes it void.
-    pub(super) fn session_is_over(&mut self, session: SessionId, version: u64, out: &mut Outbox) {
+    pub(super) fn propose_expiry(&mut self, session: SessionId, version: u64, out: &mut Outbox) {
         if self.table.session(session).is_some_and(|session| session.version == version) {
             let expire = Operation::ExpireSession { session, version };
             self.propose_soon(Proposal::Table(expire), out);

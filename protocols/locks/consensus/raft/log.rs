@@ -170,7 +170,7 @@ impl Log {
         }
     }
 
-    /// Begins the log anew after `last`, unless the log contains `last`: then it only discards the
+    /// Restarts the log after `last`, unless the log contains `last`: then it only discards the
     /// entries up to it (figure 13, rules 6 and 7).
     pub(super) fn begin_after(&mut self, last: Position) {
         if self.term(last.index) == Some(last.term) {

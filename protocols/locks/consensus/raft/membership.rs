@@ -40,7 +40,7 @@ impl RaftServer {
     }
 
     /// Makes the leader replicate to all voters, and to one server that may vote soon.
-    pub(super) fn meet_followers(&mut self) {
+    pub(super) fn update_followers(&mut self) {
         let (id, last) = (self.id, self.kept.log.last().index);
         let State::Leader(leader) = &mut self.state else {
             return;
@@ -80,7 +80,7 @@ impl RaftServer {
                 if let Some(leader) = self.leader() {
                     leader.learner = Some(server);
                 }
-                self.meet_followers();
+                self.update_followers();
                 self.replicate(server, out);
             }
             None => {

@@ -151,7 +151,8 @@ pub struct Appended {
     pub result: Result<Index, Conflict>,
 }
 
-/// A refusal of entries that tells the leader where to go on (section 5.3, the optimization).
+/// A rejection of entries, with a hint where the leader should resume (section 5.3, the
+/// optimization).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Conflict {
     /// The `prev_log_index` that did not match.

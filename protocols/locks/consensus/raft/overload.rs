@@ -1,14 +1,14 @@
 //! Load shedding by a leader whose log has fallen behind.
 //!
-//! A client asks again when its answer is late. If each copy went into the log, a log that was slow
-//! once would stay behind for good, and every session would expire before its client heard of it.
+//! A client retries when its reply is late. If each copy went into the log, a log that was slow
+//! once would stay behind for good, and every session would expire before its client learned of it.
 
 use super::lock_table::Operation;
 use super::log::Proposal;
 use super::server::RaftServer;
 
 /// A log is overloaded if this many batches, of one round trip each, wait to be committed.
-const MOST_BATCHES: usize = 16;
+const MAX_BATCHES: usize = 16;
 
 impl RaftServer {
     /// Drops the proposals that repeat an uncommitted entry, if the log is overloaded. That entry
@@ -16,7 +16,7 @@ impl RaftServer {
     pub(super) fn shed_repeats(&self, proposals: &mut Vec<Proposal>) {
         let log = &self.kept.log;
         let waiting = log.last().index.0.saturating_sub(self.commit_index.0);
-        let most = self.settings.append_limit.saturating_mul(MOST_BATCHES);
+        let most = self.settings.append_limit.saturating_mul(MAX_BATCHES);
         if usize::try_from(waiting).is_ok_and(|waiting| waiting < most) {
             return;
         }
@@ -62,7 +62,7 @@ mod tests {
     #[test]
     fn an_overloaded_log_takes_new_requests_but_no_repeats() {
         let mut leader = leader();
-        let most = leader.settings.append_limit * MOST_BATCHES;
+        let most = leader.settings.append_limit * MAX_BATCHES;
         let taken = (1..=2 * most as u64).filter(|attempt| is_appended(&mut leader, 1, *attempt));
         assert_eq!(taken.count(), most - 1, "the leader's first entry waits too");
         assert!(is_appended(&mut leader, 2, 1));

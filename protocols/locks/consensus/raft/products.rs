@@ -31,7 +31,7 @@ use super::message::RaftMessage;
 use super::server::{Outbox, RaftServer, RaftTimer};
 use forwarding::Routes;
 use locklab_contract::contract::{Input, InputOf};
-use locklab_contract::id::{ClientId, LockId, NodeId, ServerId};
+use locklab_contract::id::{ClientId, LockId, NodeId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The volatile state of the mechanisms.
@@ -59,8 +59,19 @@ impl RaftServer {
                 self.handle(input, out);
                 self.reap(out);
             }
-            Input::Message { from: NodeId::Server(from), body } if from != self.id => {
-                self.on_product_message(from, body, out);
+            Input::Message { from: NodeId::Server(from), ref body } if from != self.id => {
+                match body {
+                    RaftMessage::Forward(request, client) => {
+                        self.forwarded(from, *client, request, out)
+                    }
+                    RaftMessage::Relay(response, client) => self.relay(*client, response, out),
+                    RaftMessage::Disconnected => self.peer_disconnected(from, out),
+                    RaftMessage::AppendEntries(_) | RaftMessage::InstallSnapshot(_) => {
+                        self.handle(input, out);
+                        self.report_pings(from, out);
+                    }
+                    _ => self.handle(input, out),
+                }
             }
             Input::Message { from: NodeId::Client(from), body } => self.accept(from, body, out),
             Input::Fired(RaftTimer::LockDelay(lock)) => _ = self.products.delayed.remove(&lock),
@@ -78,24 +89,11 @@ impl RaftServer {
         self.route_responses(out);
     }
 
-    fn on_product_message(&mut self, from: ServerId, message: RaftMessage, out: &mut Outbox) {
-        match message {
-            RaftMessage::Forward(request, client) => self.forwarded(from, client, *request, out),
-            RaftMessage::Relay(response, client) => self.relay(client, *response, out),
-            RaftMessage::Disconnected => self.peer_disconnected(from, out),
-            RaftMessage::AppendEntries(_) | RaftMessage::InstallSnapshot(_) => {
-                self.on_message(from, message, out);
-                self.report_pings(from, out);
-            }
-            _ => self.on_message(from, message, out),
-        }
-    }
-
     /// Serves a request that this server does not forward.
     fn serve(&mut self, client: ClientId, request: RaftMessage, out: &mut Outbox) {
-        match request {
+        match self.unless_delayed(request) {
             RaftMessage::Watch(query) => self.watch(client, query, out),
-            _ => self.on_request(client, self.unless_delayed(request), out),
+            body => self.handle(Input::Message { from: client.into(), body }, out),
         }
     }
 

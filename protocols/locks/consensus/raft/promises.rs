@@ -9,9 +9,8 @@ use locklab_contract::margin::{Margin, percent};
 use std::time::Duration;
 
 impl RaftSettings {
-    /// Promises progress among so many servers, in two ways: while owners may die or lose touch, if
-    /// there is time for a session to run out, and while nothing of that kind happens, whatever the
-    /// lease is.
+    /// Promises progress in two cases: if owners can crash or be partitioned and there is time for
+    /// a session to expire, and with any lease if neither happens.
     ///
     /// A new leader gives each session its full time again. So a session runs out in up to two
     /// leases, one before and one after a change of leader, and never if leaders change before it
@@ -103,7 +102,7 @@ impl RaftSettings {
     /// Returns the percentage of lost messages with which the log keeps up. Each loss stalls a
     /// follower until the next heartbeat, and small batches cannot make up for that.
     fn tolerated_loss(&self) -> u32 {
-        u32::try_from(self.append_limit).unwrap_or(u32::MAX).saturating_mul(5).min(MOST_LOSS)
+        u32::try_from(self.append_limit).unwrap_or(u32::MAX).saturating_mul(5).min(MAX_LOSS_PERCENT)
     }
 
     /// Returns the assumptions of a client that may not get its session back after an outage.
@@ -114,9 +113,9 @@ impl RaftSettings {
         }
     }
 
-    /// Returns how quickly a lock comes free after `recovery`, and changes hands: the release goes to
-    /// the leader, to a majority and back, and the grant to the next client in line. A client that
-    /// hardly waits stands in no line.
+    /// Returns how quickly a lock changes hands after `recovery`. The release goes to the leader,
+    /// to a majority and back, and the grant to the next waiter. A client with a very short timeout
+    /// does not count as queued.
     fn pace(&self, recovery: Duration) -> Pace {
         let hardly = self.acquire_timeout < self.election_timeout / 2;
         let hops = if self.rechecks_grant { 10 } else { 6 };
@@ -131,9 +130,8 @@ impl RaftSettings {
         }
     }
 
-    /// Returns the promises of the lock service on so many servers, all on the condition that no
-    /// server forgets what it wrote and synced: a server that comes back with an empty disk votes
-    /// twice.
+    /// Returns the promises on this many servers. All assume that no server loses a synced write,
+    /// because a server that restarts with an empty disk can vote twice.
     pub(super) fn promises(&self, servers: usize) -> Vec<Promise> {
         use Guarantee::{
             Agreement, FencedWrites, GrantExclusion, LeaseKept, Linearizable, NoLostUpdate,
@@ -221,7 +219,7 @@ impl RaftSettings {
         let last = !self.deletes_key && self.reap_every.is_none();
         promises.retain_mut(|promise| match promise.guarantee {
             Guarantee::Agreement | Guarantee::GrantExclusion => true,
-            // It assumes anyway that nobody deletes a lock.
+            // This promise already assumes that no lock is deleted.
             Guarantee::Linearizable => last,
             _ => {
                 promise.assumes.push(Assumption::NoLockDeleted);
@@ -230,10 +228,11 @@ impl RaftSettings {
         });
     }
 
-    /// Adds what a promise assumes if a session has to last for it, which its rates of clocks show. A session is at an end
-    /// when the leader's clock is set, when an operator ends it, or when renewals stand behind all that clients ask.
-    /// A client that loses a lock asks again, so there is progress all the same; and in a history of clients it looks as
-    /// if nobody had given the lock back.
+    /// Adds the assumptions of a promise that needs sessions to last, which is one that bounds
+    /// clock rates. A session ends early if the leader's clock jumps, if an operator ends it, or if
+    /// its renewals queue behind other requests. Progress is unaffected, because a client that
+    /// loses a lock retries. In a client history, however, the lock seems never to have been
+    /// released.
     fn assume_that_sessions_last(&self, promise: &mut Promise) {
         let rates = |one: &Assumption| matches!(one, Assumption::ClockRateWithinPercent(_));
         let lasts = promise.assumes.iter().any(rates);
@@ -281,9 +280,9 @@ impl RaftSettings {
         self.margin().trade().flat_map(both).collect()
     }
 
-    /// The assumptions under which a renewal is answered in time. A client that hears nothing gives up its session and
-    /// closes it, so the next owner need not wait for the rest of the lease; and what the last one wrote may still be on
-    /// its way.
+    /// Returns the assumptions under which a renewal is answered in time. A client that gets no
+    /// reply closes its session, so the next owner need not wait for the rest of the lease, while
+    /// the previous owner's write may still be in flight.
     fn servers_answer(&self) -> [Assumption; 3] {
         [
             Assumption::ServersStayUp,
@@ -364,8 +363,8 @@ impl RaftSettings {
     }
 }
 
-/// The number of messages in a hundred that may be lost: leaders are heard all the same.
-const MOST_LOSS: u32 = 20;
+/// The percentage of messages that may be lost without deposing leaders.
+const MAX_LOSS_PERCENT: u32 = 20;
 
 #[cfg(test)]
 mod tests;

@@ -39,7 +39,7 @@ impl RaftServer {
             learner: None,
             failed_checks: 0,
         }));
-        self.meet_followers();
+        self.update_followers();
         out.disarm(RaftTimer::Election);
         out.arm(RaftTimer::CheckQuorum, self.settings.election_timeout);
         if let Some(every) = self.settings.transfer_every {
@@ -105,10 +105,10 @@ impl RaftServer {
         let log = &self.kept.log;
         let reconfigured = after < log.last().index || entries.iter().any(new);
         let slots = log.chained(after, entries);
-        self.keep(RaftChange::Append { after, slots }, out);
+        self.persist(RaftChange::Append { after, slots }, out);
         if reconfigured {
             self.find_configuration();
-            self.meet_followers();
+            self.update_followers();
         }
     }
 
@@ -129,7 +129,7 @@ impl RaftServer {
     }
 
     /// Sends a server its next entries, or the snapshot if these are no longer in the log. Entries
-    /// count as received until the server says otherwise.
+    /// count as received until the server rejects them.
     pub(super) fn replicate(&mut self, to: ServerId, out: &mut Outbox) {
         let State::Leader(leader) = &mut self.state else {
             return;
@@ -258,7 +258,7 @@ impl RaftServer {
                 progress.match_index = progress.match_index.max(matched);
                 progress.next_index = progress.next_index.max(matched.next());
                 let behind = progress.next_index <= log.last().index;
-                self.advance(out);
+                self.advance_commit_index(out);
                 if behind && newest {
                     self.replicate(from, out);
                 }

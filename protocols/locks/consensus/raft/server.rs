@@ -200,8 +200,8 @@ impl RaftServer {
         }
     }
 
-    /// Makes a change in memory and on disk.
-    pub(super) fn keep(&mut self, change: RaftChange, out: &mut Outbox) {
+    /// Applies a change to the persistent state, in memory and on disk.
+    pub(super) fn persist(&mut self, change: RaftChange, out: &mut Outbox) {
         self.kept.apply(change.clone());
         out.changes.push(change);
     }

@@ -18,7 +18,7 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
-/// A lock service on the replicated log, which is known by its rules: each folder hands in its own.
+/// A lock service on the replicated log, identified by the rules that its directory defines.
 #[derive(Clone, Copy)]
 pub struct LockService(&'static SessionRules);
 
@@ -56,12 +56,13 @@ pub struct SessionRules {
 pub enum Belief {
     /// From when it *sent* the last renewal that was answered, for a lease without a margin for clocks.
     SinceSent,
-    /// From when the last answer *came*, for so many percent of a lease. An answer that took long makes it
-    /// believe for too long.
+    /// From when the last reply *arrived*, for this percentage of a lease. After a slow reply, the
+    /// holder relies on the session for too long.
     SinceAnswer(u32),
-    /// Until a server says that the session is over.
+    /// Until a server reports that the session has ended.
     UntilTold,
-    /// Until the application uses a lock the next time. The client hears that its session is over, and nobody listens.
+    /// Until the application next uses a lock. The client learns that its session has ended, but
+    /// has no listener.
     UntilUsed,
 }
 

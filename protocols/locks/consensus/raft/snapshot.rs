@@ -39,7 +39,7 @@ impl RaftServer {
         let table = self.table.clone();
         let snapshot = Arc::new(Snapshot { last, configuration, table });
         let discard = Index(last.index.0.saturating_sub(every / 2));
-        self.keep(RaftChange::Compact { snapshot, discard }, out);
+        self.persist(RaftChange::Compact { snapshot, discard }, out);
     }
 
     /// Sends a server the next part of a snapshot.
@@ -105,7 +105,7 @@ impl RaftServer {
         self.installing = None;
         self.table = LockTable::of_rows(rows);
         let snapshot = Snapshot { last, configuration, table: self.table.clone() };
-        self.keep(RaftChange::Install(Arc::new(snapshot)), out);
+        self.persist(RaftChange::Install(Arc::new(snapshot)), out);
         self.commit_index = last.index;
         self.last_applied = last.index;
         self.find_configuration();
@@ -132,7 +132,7 @@ impl RaftServer {
                 }
                 progress.match_index = progress.match_index.max(installed.last);
                 progress.next_index = progress.next_index.max(progress.match_index.next());
-                self.advance(out);
+                self.advance_commit_index(out);
                 self.replicate(from, out);
             }
             (Some(wants), Some(sending)) if sending.snapshot.last.index == installed.last => {

@@ -114,7 +114,7 @@ pub struct AnswerRecord {
     pub applied: Index,
 }
 
-/// A snapshot on its way to a server.
+/// A snapshot that is being sent to a server.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct OutgoingSnapshot {
     /// The snapshot. It stays the same until the server has it, even if newer ones are taken.

@@ -49,7 +49,7 @@ impl RaftServer {
     }
 
     /// Serves a client's request, or redirects the client to the leader.
-    pub(super) fn on_request(&mut self, client: ClientId, request: RaftMessage, out: &mut Outbox) {
+    fn on_request(&mut self, client: ClientId, request: RaftMessage, out: &mut Outbox) {
         match request {
             RaftMessage::Propose(operation) => self.propose(client, operation, out),
             RaftMessage::Query(query) => self.query(client, query, out),
@@ -60,7 +60,7 @@ impl RaftServer {
         }
     }
 
-    pub(super) fn on_message(&mut self, from: ServerId, message: RaftMessage, out: &mut Outbox) {
+    fn on_message(&mut self, from: ServerId, message: RaftMessage, out: &mut Outbox) {
         // All servers: a newer term makes the server a follower in it (section 5.1).
         if let Some(term) = message.term().filter(|term| *term > self.kept.current_term) {
             self.follow(term, None, out);
@@ -83,7 +83,7 @@ impl RaftServer {
             RaftTimer::Heartbeat => self.heartbeat(out),
             RaftTimer::CheckQuorum => self.check_quorum(out),
             RaftTimer::Append => self.append_proposals(out),
-            RaftTimer::Session(session, version) => self.session_is_over(session, version, out),
+            RaftTimer::Session(session, version) => self.propose_expiry(session, version, out),
             RaftTimer::Transfer => self.begin_transfer(out),
             RaftTimer::Reconfigure => self.reconfigure(out),
             _ => {}

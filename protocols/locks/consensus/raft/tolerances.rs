@@ -65,7 +65,7 @@ impl RaftSettings {
         let broadcast = (self.election_timeout / 5).min(self.validity() / 10).min(keeps_up);
         match self.acquire_timeout {
             Duration::ZERO => broadcast,
-            patience => broadcast.min(patience / 4),
+            timeout => broadcast.min(timeout / 4),
         }
     }
 
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn a_log_that_takes_one_entry_a_write_needs_fast_disks() {
+    fn a_log_without_batching_needs_fast_disks() {
         let usual = RaftSettings::default();
         assert_eq!(usual.slowest_sync(), Duration::from_millis(100));
         let lease = Duration::from_secs(1);

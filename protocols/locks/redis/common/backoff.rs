@@ -47,14 +47,15 @@ const DRAWS: u32 = 1 << 16;
 /// The next wait.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Wait {
-    /// So long; the host picks a time.
+    /// A time in this range, which the host picks.
     For(Span),
-    /// It depends on a draw of one of so many, and on the last wait.
+    /// A time that depends on the last wait and on a random number below this bound.
     Draw(u32),
 }
 
 impl Backoff {
-    /// Returns the wait after a refusal, if there were so many before. `first` is the usual range of first waits.
+    /// Returns the wait after a denial, given the number of earlier ones. `first` is the range of
+    /// the first wait.
     pub(crate) fn wait(self, first: Span, refusals: u32) -> Wait {
         let (base, most) = (first.shortest, most(first));
         let doubled = base.saturating_mul(1 << refusals.min(16)).min(most);
@@ -76,13 +77,13 @@ impl Backoff {
     }
 }
 
-/// Returns the usual wait after a refusal, if there were so many before.
+/// Returns the default wait after a denial, given the number of earlier ones.
 pub(crate) fn doubled_twice(first: Span, refusals: u32) -> Span {
     let factor = 1 << refusals.min(2);
     Span { shortest: first.shortest * factor, longest: first.longest * factor }
 }
 
-/// Returns the wait that a [draw](Wait::Draw) stands for, after the last one.
+/// Returns the wait for a [draw](Wait::Draw), given the last wait.
 pub(crate) fn decorrelated(first: Span, last: Duration, draw: u32) -> Duration {
     let base = first.shortest;
     let longest = (last.max(base) * 3).min(most(first));
@@ -103,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn waits_grow_as_they_are_called() {
+    fn each_strategy_has_its_documented_delays() {
         let first: Span = (ms(50)..=ms(150)).into();
         let waits = |backoff: Backoff| [0, 1, 2, 9].map(|refusals| backoff.wait(first, refusals));
         let of = |spans: [(u64, u64); 4]| {

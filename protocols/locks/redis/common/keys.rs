@@ -21,8 +21,8 @@ pub struct Key {
     pub token: Option<Token>,
     /// The end of the lease; `None` for a key that never expires.
     pub end: Option<KeyExpiry>,
-    /// The number of this lease at this server, which tells its timer from those of earlier ones.
-    /// The top bit is set if the server counts more holds than the owner will release.
+    /// The number of this lease at this server, which distinguishes its timer from those of earlier
+    /// ones. The top bit is set if the server counts more holds than the owner will release.
     pub number: u64,
 }
 
@@ -31,7 +31,7 @@ pub struct Key {
 pub enum KeyExpiry {
     /// A reading of the wall clock, which means the same after a restart.
     At(Reading),
-    /// The time from its beginning, by the monotonic clock; after a restart it counts anew.
+    /// A duration on the monotonic clock. It starts again after a restart.
     After(Duration),
 }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 /// `SET key value NX PX`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct RedisValue {
-    /// The client that sent the request, in one of its lives.
+    /// The client incarnation that sent the request.
     pub owner: Owner,
     /// The number of the request, counted from 1 by its owner. A repeated request keeps it.
     pub serial: u32,
@@ -109,7 +109,7 @@ pub enum RedisMessage {
 }
 
 impl RedisRequest {
-    /// Returns true if it makes a lease count anew.
+    /// Returns true if it restarts a lease.
     pub(crate) fn is_renewal(&self) -> bool {
         matches!(self.command, RedisCommand::PexpireIfMine { .. })
     }

@@ -7,8 +7,8 @@ use std::time::Duration;
 /// The number of clients that may poll for one lock and still all get it soon enough.
 const CONTENDERS: u32 = 5;
 
-/// The time that a message may take where clients poll at random, and chance picks the next owner.
-const SWIFT: Duration = Duration::from_millis(50);
+/// The maximum message delay if clients poll at random, so that the next owner is random.
+const MAX_CONTENDED_DELAY: Duration = Duration::from_millis(50);
 
 impl RedisSettings {
     /// Returns the assumptions under which servers remember their answers.
@@ -125,8 +125,8 @@ impl RedisSettings {
             return vec![Promise::of(Guarantee::GrantExclusion, []), exclusion];
         }
         let mut promises = vec![Promise::of(Guarantee::GrantExclusion, []), self.linearizable()];
-        // A renewal is sent after a third of the lease, and helps if it is answered before the validity
-        // is over.
+        // A renewal is sent after a third of the lease, and helps if it is answered before the
+        // validity ends.
         let renewal = if renews { self.lease / 3 } else { Duration::ZERO };
         let left = self.validity().saturating_sub(renewal);
         if !left.is_zero() && self.renews_promptly() {
@@ -139,19 +139,19 @@ impl RedisSettings {
         promises
     }
 
-    /// Promises that leases are kept. A server whose clock is fast ends them early by true time, so
-    /// its clock must be true; and one that is down or paused while a lease runs out hears no
-    /// renewal. That takes two messages, or four if a replica must hear of it, in the time that is
-    /// `left` for it.
+    /// Promises that leases are kept. The server's clock must not be fast, and the server must not
+    /// be down or paused when a renewal is due. A renewal takes two messages, or four with a
+    /// replica, in the time that is `left`.
     pub(crate) fn lease_kept(&self, left: Duration, renews: bool) -> Promise {
         let pause = (self.lease / 4).min(left / 3);
-        // Each copy of a renewal is synced, too: where copies come faster than that, the line never ends.
+        // Each copy of a renewal is synced too, so the queue grows without bound if copies arrive
+        // faster.
         let sync = if renews { (pause / 4).min(self.request_timeout / 8) } else { pause / 4 };
         let mut assumes = self.true_clocks(0);
         assumes.extend([
             Assumption::ServersStayUp,
             Assumption::ServerPauseAtMost(pause),
-            // A renewal stands in line behind what others ask for, each with its sync.
+            // A renewal queues behind other requests, each with its sync.
             Assumption::SyncAtMost(sync),
             Assumption::UsualDelayAtMost((self.lease / 10).min(left / 4)),
         ]);
@@ -161,15 +161,16 @@ impl RedisSettings {
         Promise { guarantee: Guarantee::LeaseKept, assumes }
     }
 
-    /// Promises progress, in three ways: while owners may die or lose touch, if there is time for a
-    /// lease to run out; while wall clocks are set as well, for one that was set back prolongs the lease
-    /// of a dead owner by as much; and while nothing of that kind happens, whatever the lease is.
-    /// `more` is the time that servers may take besides.
+    /// Promises progress in three cases. Owners may crash or be partitioned, if there is time for a
+    /// lease to expire. Wall clocks may also jump, although a backward jump prolongs a crashed
+    /// owner's lease. If neither happens, any lease will do. `more` is additional time that the
+    /// servers may take.
     ///
-    /// Clients poll at random, which is fair enough for a few clients and short holds. An answer must
-    /// come while the client waits for it and can use it, after four messages if a replica must hear of
-    /// a grant. A section, with the six messages of a client that has the lock, must be over before the
-    /// validity is: the lock of a client that gave up its work is taken until the lease ends.
+    /// Clients poll at random, which is fair enough for a few clients and short holds. A reply must
+    /// arrive while the client waits for it and can use it, after four messages if a replica must
+    /// acknowledge the grant. A section, with the six messages of a client that has the lock, must
+    /// end within the validity: the lock of a client that gave up its work is taken until the lease
+    /// ends.
     pub(crate) fn progress(&self, more: Duration) -> Vec<Promise> {
         let validity = self.validity();
         let usable = self.reply_wait().min(validity);
@@ -178,13 +179,13 @@ impl RedisSettings {
             return Vec::new();
         }
         let more = more.saturating_add(self.error_backoff.unwrap_or_default());
-        let swift = (self.reply_wait() / 4).min(validity / 10).min(SWIFT);
+        let swift = (self.reply_wait() / 4).min(validity / 10).min(MAX_CONTENDED_DELAY);
         let fair = [
             Assumption::ClientsAtMost(CONTENDERS),
             Assumption::HoldAtMost((self.lease / 10).min(validity / 4)),
             Assumption::UsualDelayAtMost(swift),
-            Assumption::UsualLossAtMostPercent(self.most_loss()),
-            Assumption::SyncAtMost((usable / 16).min(SWIFT)),
+            Assumption::UsualLossAtMostPercent(self.max_loss_percent()),
+            Assumption::SyncAtMost((usable / 16).min(MAX_CONTENDED_DELAY)),
             Assumption::ServersGoneAtMost(0),
             Assumption::StorageComesBack,
         ];
@@ -239,13 +240,13 @@ impl RedisSettings {
     /// Returns the number of messages in a hundred that may be lost. If the answer to the last copy
     /// of a request is lost, and then the deletion of the key, the lock is taken until the lease ends:
     /// the fewer copies a client sends, the more often.
-    fn most_loss(&self) -> u32 {
+    fn max_loss_percent(&self) -> u32 {
         let copies = self.reply_wait().as_nanos() / self.request_timeout.as_nanos().max(1);
         4 + u32::try_from(copies * 4).unwrap_or(u32::MAX).min(16)
     }
 
-    /// Promises linearizability while no message is doubled: a client whose release arrives twice
-    /// may hear of its own success as a failure.
+    /// Promises linearizability if no message is duplicated. A client whose release arrives twice
+    /// may see its success as a failure.
     fn linearizable(&self) -> Promise {
         let mut assumes = vec![Assumption::NoDuplication];
         assumes.extend(self.memory());

@@ -34,7 +34,7 @@ pub struct Redis {
 pub enum RedisTimer {
     /// A timer of its key table.
     Store(StoreTimer),
-    /// The delay after a restart is over.
+    /// The delay after a restart has ended.
     Return,
 }
 

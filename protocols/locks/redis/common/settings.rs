@@ -317,7 +317,7 @@ impl RedisSettings {
         percent(self.lock_delay, 100, 100 + rate)
     }
 
-    /// Returns the wait before the next attempt, after so many refusals before this one.
+    /// Returns the wait before the next attempt, given the number of earlier denials.
     pub(crate) fn wait(&self, refusals: u32) -> Wait {
         self.backoff.wait(self.first_retry(), refusals)
     }
@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn the_margin_of_the_document_covers_no_whole_percent() {
+    fn redlocks_documented_margin_covers_less_than_one_percent_of_drift() {
         let settings = RedisSettings { drift_percent: 1, ..RedisSettings::default() };
         assert_eq!(settings.validity(), Duration::from_millis(9_898));
         assert_eq!(settings.rate_bound(), 0);

@@ -59,7 +59,7 @@ impl Store {
         &self.keys
     }
 
-    /// Starts with what is on disk: the leases run on, and writes that an earlier life did not sync
+    /// Starts from the disk. Leases continue, and unsynced writes of the previous incarnation
     /// become durable before anything relies on them.
     pub(crate) fn start<M, T: From<StoreTimer>, C>(&mut self, fx: &mut EffectList<M, T, C>) {
         match self.persist {
@@ -108,10 +108,10 @@ impl Store {
         self.keys.lease(request).or(nested)
     }
 
-    /// Executes a request in one step. `now` is the reading of the wall clock, if one is needed. As Redis does,
-    /// it ends a lease first whose time is over by that reading, though its timer may still be to come.
-    /// Observers hear of a change at once, because the account changes with the memory; the client
-    /// hears of it when it is durable.
+    /// Executes a request in one step. `now` is the reading of the wall clock, if one is needed. As
+    /// in Redis, a lease that has expired by that reading ends first, even if its timer has not
+    /// fired. Observers see a change immediately, because ownership follows the memory. The client
+    /// sees it once it is durable.
     ///
     /// Returns the answer, and the change for servers that keep a copy.
     pub(crate) fn execute<M, T: From<StoreTimer>, C: From<KeysChange>>(
@@ -188,8 +188,8 @@ impl Store {
         let key = self.keys.get(lock).filter(|key| key.number == number)?;
         let owner = key.value.owner;
         let change = self.keys.end_lease(lock, key, self.lock_delay);
-        // The lease is over by the clock, whatever the disk does. In a quorum of servers, its end
-        // may already make the difference while this one syncs.
+        // The lease has expired regardless of the disk. In a quorum, that can matter while this
+        // server still syncs.
         fx.notify(LeaseEvent::Expired { lock, owner });
         self.apply(change, fx);
         Some(change)

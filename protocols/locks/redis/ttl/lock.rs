@@ -71,7 +71,8 @@ pub enum Policy {
     Plain,
     /// [`ttl-watchdog`](watchdog): the lease is renewed for as long as its owner lives; reentrant.
     Watchdog,
-    /// [`ttl-watchdog-silent`](silent): the same, but the holder is not told that the lock is lost.
+    /// [`ttl-watchdog-silent`](silent): the same, but the holder is not notified that the lock is
+    /// lost.
     WatchdogSilent,
 }
 

@@ -40,7 +40,7 @@ use crate::common::message::{
 use crate::common::{Fx, RedisClientTimer, RedisSettings, doubled_twice};
 use locklab_contract::prelude::*;
 
-/// The line of the code at which a pass is.
+/// The command that a pass has reached.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 enum Line {
     Setnx,
@@ -59,13 +59,13 @@ struct Pass {
     first: u32,
     copies: u32,
     refusals: u32,
-    /// Set if a copy of `SETNX` may still be on its way.
+    /// Set if a copy of `SETNX` may still be in flight.
     doubtful: bool,
     /// Set if `acquire_timeout` has passed during a request, whose denial then ends the acquire.
     is_overdue: bool,
 }
 
-/// The code that is copied, as a state machine. It ignores the drift. A `DEL` is sent once, unless
+/// The widely copied recipe, as a state machine. It ignores the drift. A `DEL` is sent once, unless
 /// a `reply_timeout` makes the repeats stand for TCP retransmissions.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct NaiveClient {
@@ -87,7 +87,7 @@ impl NaiveClient {
             Input::Started(incarnation) => self.me.incarnation = incarnation,
             Input::Command(Command::Acquire { locks }) => self.acquire(locks.only(), fx),
             Input::Command(Command::Release { lock }) => self.release(lock, fx),
-            Input::Message { body: RedisMessage::Reply(reply), .. } => self.hear(&reply, fx),
+            Input::Message { body: RedisMessage::Reply(reply), .. } => self.on_reply(&reply, fx),
             Input::Fired(timer) => self.fire(timer, fx),
             Input::Message { body: RedisMessage::Request(_), .. }
             | Input::Clock(..)
@@ -112,8 +112,8 @@ impl NaiveClient {
             is_overdue: false,
         };
         self.passes.insert(lock, pass);
-        let patience = self.settings.acquire_timeout;
-        fx.arm(RedisClientTimer::GiveUp(lock, first), Clock::Monotonic, patience);
+        let timeout = self.settings.acquire_timeout;
+        fx.arm(RedisClientTimer::GiveUp(lock, first), Clock::Monotonic, timeout);
         self.setnx(lock, fx);
     }
 
@@ -136,7 +136,7 @@ impl NaiveClient {
         pass.copies += 1;
         let serial = pass.serial;
         let lease = self.settings.lease;
-        let (command, timer, patience) = match line {
+        let (command, timer, timeout) = match line {
             Line::Setnx => (
                 RedisCommand::Setnx,
                 RedisClientTimer::Repeat(lock, serial),
@@ -156,7 +156,7 @@ impl NaiveClient {
         };
         let value = self.value(serial);
         send(lock, value, command, fx);
-        fx.arm(timer, Clock::Monotonic, patience);
+        fx.arm(timer, Clock::Monotonic, timeout);
         if line == Line::Del {
             self.retransmit_later(lock, serial, fx);
         }
@@ -170,7 +170,7 @@ impl NaiveClient {
         }
     }
 
-    fn hear(&mut self, reply: &RedisReply, fx: &mut Fx<RedisMessage>) {
+    fn on_reply(&mut self, reply: &RedisReply, fx: &mut Fx<RedisMessage>) {
         self.is_reset = reply.answer == RedisAnswer::Reset;
         let lock = reply.lock;
         let pass = self.passes.get(&lock).copied();

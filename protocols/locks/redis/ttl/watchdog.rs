@@ -52,7 +52,7 @@ pub struct Watch {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct WatchdogClient {
     plain: PlainClient,
-    /// Set if the holder counts its validity, and is told when the lock is lost.
+    /// Set if the holder tracks its validity, and is notified when the lock is lost.
     own_deadline: bool,
     watches: BTreeMap<LockId, Watch>,
     /// Set while it must get a reply before it can renew: to load its script, or to reconnect.

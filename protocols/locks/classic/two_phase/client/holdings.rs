@@ -146,8 +146,8 @@ impl Client {
     }
 
     /// Handles the end of the validity that counts from this renewal. The lock is lost even if the
-    /// renewal has no answer yet: an earlier validity is over too, although after a pause its timer
-    /// may fire later.
+    /// renewal has no reply yet: an earlier validity has ended too, although after a pause its
+    /// timer may fire later.
     pub(super) fn outdated(&mut self, lock: LockId, number: u32, renewal: u32, fx: &mut Fx) {
         let Some(holding) = self.holding(lock, number).filter(|holding| !holding.releasing) else {
             return;
@@ -186,8 +186,8 @@ impl Client {
             }
         }
         if self.settings.conflict.has_timeouts() {
-            let patience = self.settings.release_timeout;
-            fx.arm(TwoPhaseClientTimer::ReleaseOver(lock, number), Clock::Monotonic, patience);
+            let timeout = self.settings.release_timeout;
+            fx.arm(TwoPhaseClientTimer::ReleaseOver(lock, number), Clock::Monotonic, timeout);
         }
         self.send_again(lock, number, fx);
     }
@@ -225,7 +225,7 @@ impl Client {
     }
 
     /// Ends a release that took too long: its outcome is unknown.
-    pub(super) fn release_over(&mut self, lock: LockId, number: u32, fx: &mut Fx) {
+    pub(super) fn release_timed_out(&mut self, lock: LockId, number: u32, fx: &mut Fx) {
         if self.holding(lock, number).is_some_and(|holding| holding.releasing) {
             self.end_holding(lock, fx);
             fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });

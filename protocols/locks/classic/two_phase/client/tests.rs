@@ -40,10 +40,10 @@ impl Harness {
     }
 }
 
-/// A copy is too old if a lease that began when it was sent is over. Once all copies are, the
-/// request is given up for a new one.
+/// A copy is too old if a lease that began when it was sent has expired. Once all copies are, the
+/// request is replaced.
 #[test]
-fn a_request_whose_copies_are_all_too_old_is_given_up_for_a_new_one() {
+fn a_request_is_replaced_once_the_validity_of_all_copies_has_ended() {
     let mut harness = Harness::asking();
     let again = ["to s1: Acquire c1#1, copy 2: L1"];
     assert_eq!(harness.fires(TwoPhaseClientTimer::Repeat(1)), again);

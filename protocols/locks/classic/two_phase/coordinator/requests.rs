@@ -38,10 +38,11 @@ impl Requests {
         stage.or_else(|| self.is_old(request).then_some(&CommitStage::Refused))
     }
 
-    /// Returns true if a request is of an earlier life of its client, or far behind its newest one.
+    /// Returns true if a request is from a previous incarnation of its client, or far behind its
+    /// newest one.
     fn is_old(&self, request: TwoPhaseRequest) -> bool {
         self.newest.get(&request.owner.client).is_some_and(|newest| {
-            // A new life counts its requests from 1 again.
+            // A new incarnation numbers its requests from 1 again.
             let far_behind = request.number.saturating_add(REMEMBERED) < newest.number;
             request.owner < newest.owner || request.owner == newest.owner && far_behind
         })
@@ -78,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_of_an_old_request_is_never_new() {
+    fn a_copy_of_a_forgotten_request_is_refused() {
         let mut requests = Requests::default();
         assert_eq!(requests.get(request(1, 1)), None);
         requests.insert(request(1, 1), granted());
@@ -96,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_life_need_not_catch_up_with_the_old_one() {
+    fn a_restarted_client_can_number_its_requests_from_one() {
         let mut requests = Requests::default();
         requests.insert(request(1, 100), granted());
         assert_eq!(requests.get(request(2, 1)), None);

@@ -4,7 +4,7 @@ use super::super::testing::{attempt, preparation, request, tokens};
 use super::*;
 
 #[test]
-fn a_copy_says_which_it_is_from_the_second_on() {
+fn only_retransmissions_display_their_copy_number() {
     let Preparation { request, age, locks, .. } = preparation(3, 2, 1);
     let acquire =
         |copy| TwoPhaseMessage::Acquire { request, age, locks: locks.clone(), copy }.to_string();
@@ -17,7 +17,7 @@ fn a_copy_says_which_it_is_from_the_second_on() {
 }
 
 #[test]
-fn messages_read_like_sentences() {
+fn each_message_has_a_readable_display() {
     let (one, two) = (attempt(1), AttemptId { coordinator: ServerId(2), ..attempt(2) });
     let later = AttemptId { life: Incarnation(3), ..attempt(2) };
     let (request, lock, renewal) = (request(2, 3), LockId(1), 4);

@@ -11,7 +11,7 @@ use locklab_contract::contract::LeaseEvent;
 use locklab_contract::id::{LockId, NodeId};
 
 impl Participant {
-    /// Begins the lease on a committed lock, or begins it anew.
+    /// Starts or restarts the lease on a committed lock.
     pub(super) fn begin_lease(&mut self, lock: LockId, fx: &mut Fx) {
         let Some(lease) = self.settings.lease else { return };
         self.last_lease += 1;
@@ -29,7 +29,7 @@ impl Participant {
         }
         let Some(owner) = self.ledger.owner(lock) else { return };
         self.free(lock, LeaseEvent::Expired { lock, owner }, fx);
-        self.call_next(fx);
+        self.reconsider_queue(fx);
     }
 
     /// Releases a lock for its owner. While the request is in doubt, the release is ignored.
@@ -51,7 +51,7 @@ impl Participant {
         }
         fx.send(from, TwoPhaseMessage::Released { request, lock, freed });
         if freed {
-            self.call_next(fx);
+            self.reconsider_queue(fx);
         }
     }
 

@@ -26,7 +26,7 @@ pub struct Blocker {
 pub(super) enum Verdict {
     /// Its locks are free: prepare.
     Prepare,
-    /// Wait in line.
+    /// Queue the attempt.
     Wait,
     /// Vote no.
     Refuse,
@@ -61,8 +61,8 @@ pub(super) fn blockers(
     prepared.chain(holds).collect()
 }
 
-/// Decides on an attempt with these blockers. `overtakes` is true if it would pass another one in
-/// line that wants one of its locks.
+/// Decides on an attempt with these blockers. `overtakes` is true if it would pass a queued attempt
+/// that wants one of its locks.
 pub(super) fn judge(
     conflict: ConflictPolicy,
     wanted: &Preparation,
@@ -89,7 +89,7 @@ pub(super) fn judge(
     }
 }
 
-/// Returns true if the line is in the order of ages, and false if it is in the order of arrival.
+/// Returns true if the queue is ordered by age, and false if it is ordered by arrival.
 pub(super) fn by_age(conflict: ConflictPolicy) -> bool {
     matches!(conflict, ConflictPolicy::WaitDie | ConflictPolicy::WoundWait)
 }

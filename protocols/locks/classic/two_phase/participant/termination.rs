@@ -61,7 +61,7 @@ impl Participant {
             Some(Record::Prepared(_)) => return,
             Some(Record::Committed(tokens)) => Decision::Commit(tokens.clone()),
             Some(Record::Renounced) => Decision::Abort,
-            // It is over. If it were committed, the sender would have acknowledged that.
+            // The attempt has ended. If it had committed, the sender would have acknowledged that.
             None if self.ledger.is_over(attempt) => Decision::Abort,
             None => {
                 self.renounce(attempt, fx);
@@ -77,9 +77,9 @@ impl Participant {
         self.write(LedgerChange::Renounce(attempt), fx);
         fx.sync();
         fx.send(attempt.coordinator, TwoPhaseMessage::Vote(attempt, ParticipantVote::No));
-        if self.leave_line(attempt, fx) {
-            self.call_next(fx);
-            self.report_line(fx);
+        if self.dequeue(attempt, fx) {
+            self.reconsider_queue(fx);
+            self.report_queue(fx);
         }
     }
 }

@@ -20,17 +20,17 @@ fn prepares(conflict: ConflictPolicy, all: &[Preparation]) -> (Participant, Vec<
 }
 
 #[test]
-fn a_copy_that_comes_when_all_is_over_is_not_prepared_again() {
+fn a_late_copy_of_an_ended_attempt_is_not_prepared_again() {
     let newer = Preparation { floor: attempt(2), ..preparation(2, 2, 5) };
     let (_, said) = prepares(ConflictPolicy::Refuse, &[newer, preparation(1, 1, 4)]);
     assert_eq!(said[0], ["to s1: Vote yes on T2: L1 with token 1"]);
     assert_eq!(said[1], Vec::<String>::new());
 }
 
-/// The network may bring the abort first. Then the request for a vote waits for a lock that nobody wants any more, and would
-/// stand before all who come after it until its time is over.
+/// An abort can overtake its request for a vote. That request would then block all later ones in
+/// the queue until its timeout.
 #[test]
-fn an_attempt_that_is_over_leaves_the_line() {
+fn an_ended_attempt_is_dequeued() {
     let later = Preparation { floor: attempt(4), ..preparation(5, 4, 8) };
     let all = [preparation(1, 1, 5), preparation(3, 2, 6), preparation(4, 3, 7), later];
     let (participant, _) = prepares(ConflictPolicy::Wait, &all);
@@ -40,7 +40,7 @@ fn an_attempt_that_is_over_leaves_the_line() {
 
 /// A client that retries keeps its age: its own earlier attempt is not younger.
 #[test]
-fn only_an_older_wish_wounds_a_younger_one() {
+fn only_an_older_attempt_wounds_a_younger_one() {
     for (age, wounds) in [(4, true), (5, false), (6, false)] {
         let all = [preparation(2, 1, 5), preparation(3, 1, age)];
         let (participant, said) = prepares(ConflictPolicy::WoundWait, &all);
@@ -51,11 +51,11 @@ fn only_an_older_wish_wounds_a_younger_one() {
 }
 
 #[test]
-fn only_an_older_wish_is_first_in_the_line() {
+fn only_an_older_attempt_goes_first_in_the_queue() {
     for (age, waits) in [(4, true), (5, false)] {
         let all = [preparation(2, 1, 5), preparation(3, 2, age)];
         let mut line = prepares(ConflictPolicy::WoundWait, &all).0;
-        // Nothing is in the way but the attempts that stand before it in the line.
+        // Only the attempts that are queued before it block it.
         line.ledger = Ledger::default();
         let wanted = Preparation { age: all[0].age, ..preparation(4, 1, 5) };
         let before = Preparation { age: Age { count: age, ..wanted.age }, ..all[1].clone() };
@@ -65,7 +65,7 @@ fn only_an_older_wish_is_first_in_the_line() {
 }
 
 #[test]
-fn each_policy_has_its_say() {
+fn each_policy_resolves_a_conflict_as_specified() {
     use ConflictPolicy::{Bare, Refuse, Wait, WaitDie, WoundWait};
     let wanted = preparation(1, 1, 5);
     let blocker = |age| {
@@ -96,7 +96,7 @@ fn each_policy_has_its_say() {
 }
 
 #[test]
-fn a_floor_forgets_what_is_over_of_its_own_coordinator() {
+fn a_floor_forgets_only_the_ended_attempts_of_its_coordinator() {
     let of =
         |coordinator, number| AttemptId { coordinator: ServerId(coordinator), ..attempt(number) };
     let mut ledger = Ledger::default();

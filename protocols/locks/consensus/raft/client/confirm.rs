@@ -12,10 +12,10 @@ use locklab_contract::contract::{Clock, LockEvent};
 use locklab_contract::id::{LockId, ServerId};
 
 impl RaftClient {
-    /// Asks whether a lock is still its own, until somebody answers.
-    pub(super) fn ask_whose(&mut self, lock: LockId, fx: &mut Fx) {
+    /// Checks whether it still owns a lock, and retries until a server responds.
+    pub(super) fn check_ownership(&mut self, lock: LockId, fx: &mut Fx) {
         if self.lost.contains(&lock) {
-            return self.tell_of_losses(fx);
+            return self.report_losses(fx);
         }
         if self.cached.contains(&lock) && self.held.contains_key(&lock) {
             return fx.notify(LockEvent::Confirmed { lock });
@@ -30,8 +30,8 @@ impl RaftClient {
         fx.arm(RaftClientTimer::Query, Clock::Monotonic, self.settings.request_timeout);
     }
 
-    /// Takes the word of its own server that the lock is its own. One that says otherwise may not have heard of the grant
-    /// yet, so then the leader is asked.
+    /// Accepts its own server's confirmation of ownership. A denial may only mean that the server
+    /// lags, so the client then queries the leader.
     pub(super) fn learn_stale(&mut self, Holder { number, lock, holder }: Holder, fx: &mut Fx) {
         if self.confirms != Some((lock, number)) {
             return;
@@ -51,7 +51,8 @@ impl RaftClient {
         }
     }
 
-    /// Tells the application whether the lock is its own. A session that has ended shows by itself with the next renewal.
+    /// Notifies the application whether it owns the lock. The next renewal reveals an ended
+    /// session.
     pub(super) fn confirmed(&mut self, lock: LockId, is_mine: bool, fx: &mut Fx) {
         self.confirms = None;
         if is_mine {

@@ -86,7 +86,7 @@ impl RaftClient {
             // It is part of an acquire, which has its own timeout.
             return;
         }
-        self.over(sequence, fx);
+        self.finish_request(sequence, fx);
         self.outage.stranded.insert(sequence, lock);
         fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
     }

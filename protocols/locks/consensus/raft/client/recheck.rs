@@ -26,7 +26,7 @@ impl RaftClient {
             Some(PendingRequest::Acquire(_) | PendingRequest::Waits(_)) if renews => {
                 self.renew_before_grant(sequence, answer, fx);
             }
-            // The servers answer the repeated request with the grant, or say that the session is gone.
+            // The reply to the repeated request is the grant, or that the session is gone.
             Some(PendingRequest::Waits(locks)) => {
                 self.asked.insert(sequence, PendingRequest::Acquire(locks.clone()));
                 self.send(sequence, fx);

@@ -1,6 +1,6 @@
 //! Acquires and releases, from the application's command to the servers' response.
 
-use super::session::Standing;
+use super::session::SessionState;
 use super::{Fx, PendingRequest, RaftClient, RaftClientTimer};
 use crate::raft::lock_table::{Answer, Operation, RaftRequest, Sequence};
 use crate::raft::message::{Holder, Query, RaftMessage};
@@ -13,7 +13,7 @@ impl RaftClient {
         }
         match command {
             Command::Acquire { locks } if self.reveals_loss(&locks) => {
-                self.tell_of_losses(fx);
+                self.report_losses(fx);
                 locks
                     .iter()
                     .for_each(|lock| fx.notify(LockEvent::Refused { lock, definite: true }));
@@ -24,8 +24,8 @@ impl RaftClient {
             Command::Acquire { locks } => {
                 let sequence = self.ask(PendingRequest::Acquire(locks), fx);
                 if !self.settings.acquire_timeout.is_zero() {
-                    let patience = self.settings.acquire_timeout;
-                    fx.arm(RaftClientTimer::GiveUp(sequence), Clock::Monotonic, patience);
+                    let timeout = self.settings.acquire_timeout;
+                    fx.arm(RaftClientTimer::GiveUp(sequence), Clock::Monotonic, timeout);
                 }
             }
             Command::Release { lock } => {
@@ -50,7 +50,7 @@ impl RaftClient {
         self.sequence = Sequence(self.sequence.0 + 1);
         let sequence = self.sequence;
         self.asked.insert(sequence, asked);
-        if self.standing == Standing::None {
+        if self.standing == SessionState::None {
             self.open(fx);
         }
         self.send(sequence, fx);
@@ -60,7 +60,7 @@ impl RaftClient {
 
     /// Sends a command, or sends it again under the same number.
     pub(super) fn send(&self, sequence: Sequence, fx: &mut Fx) {
-        let Standing::Open(session) = self.standing else {
+        let SessionState::Open(session) = self.standing else {
             return;
         };
         let request = match self.asked.get(&sequence) {
@@ -91,8 +91,9 @@ impl RaftClient {
                 | PendingRequest::GivenUp(locks),
                 Answer::Granted { token },
             ) => {
-                self.over(sequence, fx);
-                // Who reads writes nothing that a token could protect, and others may have the same one.
+                self.finish_request(sequence, fx);
+                // A reader gets no token: it writes nothing, and other readers may have the same
+                // one.
                 let token = (self.settings.token && locks.mode() != Mode::READ).then_some(token);
                 for lock in locks.iter() {
                     *self.held.entry(lock).or_default() += 1;
@@ -104,12 +105,12 @@ impl RaftClient {
             (PendingRequest::Acquire(locks), Answer::Refused | Answer::Cancelled)
                 if self.settings.blocking_queries =>
             {
-                self.over(sequence, fx);
+                self.finish_request(sequence, fx);
                 self.rejected(locks.only(), fx);
             }
             (PendingRequest::Release(lock), _) if self.unreported.contains(&sequence) => {
                 self.unreported.remove(&sequence);
-                self.over(sequence, fx);
+                self.finish_request(sequence, fx);
                 self.unlocked(lock, fx);
                 self.resume_acquires(lock, fx);
             }
@@ -126,13 +127,13 @@ impl RaftClient {
                 | PendingRequest::GivenUp(locks),
                 Answer::Refused | Answer::Cancelled,
             ) => {
-                self.over(sequence, fx);
+                self.finish_request(sequence, fx);
                 for lock in locks.iter() {
                     fx.notify(LockEvent::Refused { lock, definite: true });
                 }
             }
             (PendingRequest::Release(lock), answer) => {
-                self.over(sequence, fx);
+                self.finish_request(sequence, fx);
                 let done = answer == Answer::Released;
                 let outcome = if done { Completion::Done } else { Completion::Failed };
                 fx.notify(LockEvent::Released { lock, outcome });
@@ -147,7 +148,7 @@ impl RaftClient {
         }
     }
 
-    pub(super) fn over(&mut self, sequence: Sequence, fx: &mut Fx) {
+    pub(super) fn finish_request(&mut self, sequence: Sequence, fx: &mut Fx) {
         self.asked.remove(&sequence);
         self.outage.limited.remove(&sequence);
         self.outage.interrupted.remove(&sequence);
@@ -177,8 +178,8 @@ impl RaftClient {
         }
     }
 
-    /// Asks for the holder of a lock that it waits for: the grant may have been lost on its way, or
-    /// the leader that was to send it.
+    /// Queries the holder of a lock that it waits for, because the grant or the leader that would
+    /// send it may have been lost.
     pub(super) fn query(&mut self, fx: &mut Fx) {
         let waits = self.asked.values().find_map(|asked| match asked {
             PendingRequest::Waits(locks) => locks.iter().next(),

@@ -27,7 +27,7 @@ impl RaftClient {
             Some(leader) if self.redirections < self.servers => {
                 self.redirections += 1;
                 self.move_to(leader);
-                self.ask_again(fx);
+                self.retransmit_all(fx);
             }
             // No server leads, or not yet. A new leader makes itself known within a heartbeat, and
             // a renewal must not wait for longer: nor for each question that is answered like that.
@@ -59,7 +59,7 @@ impl RaftClient {
         }
     }
 
-    /// Repeats what was not answered, at the next server if this one was not heard from at all.
+    /// Retransmits the pending requests, to the next server if this one has not responded at all.
     pub(super) fn retry(&mut self, fx: &mut Fx) {
         let slept = self.is_asleep();
         self.retry = Retry::Never;
@@ -83,7 +83,7 @@ impl RaftClient {
     }
 
     /// Repeats everything at another server.
-    fn ask_again(&mut self, fx: &mut Fx) {
+    fn retransmit_all(&mut self, fx: &mut Fx) {
         self.repeat_attempt(fx);
         self.send_all(fx);
     }

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 
 /// The state of a client's session.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(super) enum Standing {
+pub(super) enum SessionState {
     /// No session, and no need of one.
     None,
     /// A session that was asked for.
@@ -65,8 +65,8 @@ impl RaftClient {
         };
         let owner = self.me;
         let operation = match self.standing {
-            Standing::None => return,
-            Standing::Opening => {
+            SessionState::None => return,
+            SessionState::Opening => {
                 let instead_of = self.attempts.given_up;
                 let instead_of = instead_of.filter(|_| self.settings.ends_old_session);
                 let (attempt, lease) = (number, self.settings.lease);
@@ -75,28 +75,28 @@ impl RaftClient {
                     false => Operation::OpenSession { owner, attempt, instead_of },
                 }
             }
-            Standing::Open(_) if self.connection.is_down => {
+            SessionState::Open(_) if self.connection.is_down => {
                 return self.transmit(to, HANDSHAKE, fx);
             }
-            Standing::Open(session) => Operation::KeepAlive { owner, session, number },
+            SessionState::Open(session) => Operation::KeepAlive { owner, session, number },
         };
         self.transmit(to, RaftMessage::Propose(operation), fx);
     }
 
     pub(super) fn open(&mut self, fx: &mut Fx) {
-        self.standing = Standing::Opening;
+        self.standing = SessionState::Opening;
         self.attempt(fx);
     }
 
     pub(super) fn renew_in_time(&mut self, fx: &mut Fx) {
         match self.standing {
-            Standing::Open(_) if self.outage.is_unrenewed => self.poll_session(fx),
-            Standing::Open(_) => self.attempt(fx),
+            SessionState::Open(_) if self.outage.is_unrenewed => self.poll_session(fx),
+            SessionState::Open(_) => self.attempt(fx),
             // A short session may take longer to open than until its first renewal, and must not go without.
-            Standing::Opening => {
+            SessionState::Opening => {
                 fx.arm(RaftClientTimer::Renew, Clock::Monotonic, self.settings.renew_every());
             }
-            Standing::None => {}
+            SessionState::None => {}
         }
     }
 
@@ -104,15 +104,14 @@ impl RaftClient {
     pub(super) fn opened(&mut self, attempt: u64, session: SessionId, fx: &mut Fx) {
         // A restarted leader repeats old replies. An abandoned session may still have a working holder.
         let is_abandoned = self.leaves_sessions_open() && self.attempts.given_up == Some(session);
-        if self.standing == Standing::Open(session) || is_abandoned {
+        if self.standing == SessionState::Open(session) || is_abandoned {
             return;
         }
-        if self.standing == Standing::Opening && self.attempts.valid.contains(&attempt) {
-            self.standing = Standing::Open(session);
+        if self.standing == SessionState::Opening && self.attempts.valid.contains(&attempt) {
+            self.standing = SessionState::Open(session);
             self.rely_on(attempt, fx);
             if self.attempts.unanswered.is_some() {
-                // The answer took so long that other attempts were sent after it: its time runs out
-                // soon.
+                // The reply was so late that its validity ends soon.
                 self.attempt(fx);
             }
             self.send_all(fx);
@@ -122,7 +121,7 @@ impl RaftClient {
     }
 
     pub(super) fn alive(&mut self, session: SessionId, number: u64, fx: &mut Fx) {
-        if self.standing == Standing::Open(session) && self.attempts.valid.contains(&number) {
+        if self.standing == SessionState::Open(session) && self.attempts.valid.contains(&number) {
             self.rely_on(number, fx);
             if !self.settings.renewal_tick.is_zero() {
                 fx.arm(RaftClientTimer::Renew, Clock::Monotonic, self.settings.renew_every());
@@ -168,7 +167,7 @@ impl RaftClient {
     /// Ends the validity of an attempt, and of the session if that relies on it.
     pub(super) fn outdated(&mut self, number: u64, fx: &mut Fx) {
         self.attempts.valid.remove(&number);
-        if let Standing::Open(session) = self.standing
+        if let SessionState::Open(session) = self.standing
             && self.attempts.relied_on == number
         {
             if self.waits_without_renewals() {
@@ -190,19 +189,19 @@ impl RaftClient {
             || matches!(self.settings.belief(), Belief::SinceAnswer(_))
     }
 
-    /// Tells the application of the locks that went with a session.
-    pub(super) fn tell_of_losses(&mut self, fx: &mut Fx) {
+    /// Notifies the application of the locks that were lost with a session.
+    pub(super) fn report_losses(&mut self, fx: &mut Fx) {
         for lock in std::mem::take(&mut self.lost) {
             fx.notify(LockEvent::Lost { lock });
         }
     }
 
-    /// Gives up the session, which is over or may be: no request in it can be relied on.
+    /// Abandons a session that has or may have expired, with all its requests.
     pub(super) fn lose_session(&mut self, fx: &mut Fx) {
         let acquires = self.take_surviving_acquires(fx);
         let is_in_use = self.confirms.is_some() || !self.asked.is_empty();
         self.attempts.given_up = self.session();
-        self.standing = Standing::None;
+        self.standing = SessionState::None;
         self.connection.stream = None;
         self.outage = Outage::default();
         self.unconfirmed.clear();
@@ -219,7 +218,7 @@ impl RaftClient {
         let (has_listener, delay) =
             (self.settings.belief() != Belief::UntilUsed, self.settings.listener_delay);
         if is_in_use || (has_listener && delay.is_zero()) {
-            self.tell_of_losses(fx);
+            self.report_losses(fx);
         } else if has_listener {
             fx.arm(RaftClientTimer::Listener, Clock::Monotonic, delay);
         }

@@ -29,7 +29,7 @@ impl Harness {
         harness
     }
 
-    /// Returns what the client sends and tells its application; its timers do not matter here.
+    /// Returns the client's messages and events, without its timers.
     fn step(&mut self, input: InputOf<RaftClient>) -> Vec<String> {
         let mut fx = Effects::<RaftClient>::default();
         self.0.step(input, &mut fx);
@@ -57,7 +57,7 @@ fn answer(session: u64, sequence: u64, answer: Answer) -> Reply {
 }
 
 #[test]
-fn an_answer_about_another_session_changes_nothing() {
+fn a_reply_for_another_session_changes_nothing() {
     let mut harness = Harness::with_a_lock();
     let before = harness.0.clone();
     let nothing: [String; 0] = [];
@@ -90,7 +90,7 @@ fn an_acquire_waits_for_the_release_that_timed_out() {
 
 /// Each server names the next one: the client goes round once and no further, until it has waited.
 #[test]
-fn servers_that_know_no_better_do_not_send_it_in_a_circle() {
+fn a_cycle_of_redirects_is_not_followed_forever() {
     let mut harness = Harness::asking();
     let redirect = |to| RaftMessage::Redirect(Some(ServerId(to)));
     for (from, to) in [(1, 2), (2, 3), (3, 1)] {
@@ -113,7 +113,7 @@ fn servers_that_know_no_better_do_not_send_it_in_a_circle() {
 /// A client takes a session only while it asks for one, and only of an attempt whose time is not
 /// over.
 #[test]
-fn a_session_that_comes_too_late_is_closed() {
+fn a_session_that_opens_after_its_validity_is_closed() {
     let opened = |harness: &Harness, attempt, session| Reply::Opened {
         owner: harness.0.me,
         attempt,
@@ -137,7 +137,7 @@ fn a_session_that_comes_too_late_is_closed() {
 
 /// The session is short, and the disks of the servers are slow.
 #[test]
-fn a_session_that_opens_late_is_renewed_all_the_same() {
+fn a_session_that_opens_late_is_still_renewed() {
     let mut harness = Harness::asking();
     let mut fx = Effects::<RaftClient>::default();
     harness.0.step(Input::Fired(RaftClientTimer::Renew), &mut fx);
@@ -149,10 +149,9 @@ fn a_session_that_opens_late_is_renewed_all_the_same() {
     assert_eq!(renewed, ["to s1: keep #7 alive, attempt 2"]);
 }
 
-/// The grant itself was lost on its way. One to another life of the client, or in another session,
-/// does not count.
+/// The grant itself was lost. A grant to another incarnation or in another session does not count.
 #[test]
-fn a_grant_may_be_learnt_from_the_answer_to_a_question() {
+fn a_lost_grant_is_recovered_by_a_query() {
     let mut harness = Harness::asking();
     let me = harness.0.me;
     harness.told(Reply::Opened { owner: me, attempt: 1, session: SessionId(7) });

@@ -9,7 +9,7 @@
 //! and the holder gives up only if that fails too.
 
 use super::super::message::{Holder, Query, RaftMessage};
-use super::session::Standing;
+use super::session::SessionState;
 use super::{Fx, PendingRequest, RaftClient, RaftClientTimer};
 use locklab_contract::contract::{Clock, LockEvent};
 use locklab_contract::id::{LockId, ServerId};
@@ -80,7 +80,7 @@ impl RaftClient {
         if self.watches.contains_key(&lock) {
             return fx.notify(LockEvent::Refused { lock, definite: true });
         }
-        if self.standing == Standing::None {
+        if self.standing == SessionState::None {
             self.open(fx);
         }
         let unlocks = self.asked.values().any(|asked| *asked == PendingRequest::Release(lock));
@@ -132,7 +132,7 @@ impl RaftClient {
     }
 
     /// Handles a reply that the session is gone. `api.Lock` ignores the result of a renewal, so a
-    /// holder finds out only from its query. That response may be lost, or still on its way.
+    /// holder finds out only from its query. That response may be lost, or still in flight.
     pub(super) fn session_gone(&mut self, fx: &mut Fx) {
         if !self.settings.handshakes || self.monitoring_server().is_none() {
             return self.lose_session(fx);

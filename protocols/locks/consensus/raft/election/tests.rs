@@ -17,7 +17,7 @@ fn ignores(server: &mut RaftServer, body: &RaftMessage) {
 }
 
 #[test]
-fn only_votes_for_what_it_asks_now_count() {
+fn only_votes_for_the_current_election_count() {
     let mut server = server(4);
     ignores(&mut server, &vote(5, true));
     step(&mut server, Input::Fired(RaftTimer::Election));
@@ -40,7 +40,7 @@ fn only_votes_for_what_it_asks_now_count() {
 
 /// Found by messages without sense on a busy machine: it followed itself, and then had no word from its leader.
 #[test]
-fn what_comes_in_its_own_name_is_ignored() {
+fn a_message_with_the_servers_own_id_is_ignored() {
     let mut server = server(4);
     let before = server.clone();
     for body in [RaftMessage::TimeoutNow(Term(4)), RaftMessage::TimeoutNow(Term(9)), vote(5, true)]
@@ -51,7 +51,7 @@ fn what_comes_in_its_own_name_is_ignored() {
 }
 
 #[test]
-fn only_a_voter_of_this_term_that_does_not_lead_takes_over() {
+fn timeout_now_starts_an_election_only_on_a_non_leading_voter_of_that_term() {
     let mut follower = server(4);
     ignores(&mut follower, &RaftMessage::TimeoutNow(Term(3)));
     let mut summoned = follower.clone();
@@ -72,7 +72,7 @@ fn only_a_voter_of_this_term_that_does_not_lead_takes_over() {
 
 /// Figure 2 of the paper: `votedFor` is on stable storage before the server answers.
 #[test]
-fn a_vote_outlives_a_power_failure_right_after_the_answer() {
+fn a_vote_survives_a_power_failure_right_after_the_reply() {
     let request = RaftMessage::RequestVote(RequestVote {
         term: Term(4),
         last_log_index: Index(0),

@@ -28,7 +28,7 @@ impl fmt::Display for Sequence {
     }
 }
 
-/// An operation of the lock table, as it stands in the log.
+/// An operation of the lock table, as it is stored in the log.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Operation {
     /// A request for a session. A repeated one opens another session, which is never used and runs
@@ -63,7 +63,7 @@ pub enum Operation {
         /// The request to execute.
         request: RaftRequest,
     },
-    /// The end of a session whose time is over by the leader's clock. It is void if the session was
+    /// The end of a session that has expired by the leader's clock. It is void if the session was
     /// renewed since it had this version.
     ExpireSession {
         /// The session to end.
@@ -76,7 +76,8 @@ pub enum Operation {
         /// The session to end.
         session: SessionId,
     },
-    /// The deletion of a lock by an operator, if this session still holds it. The session goes on.
+    /// The deletion of a lock by an operator, if this session still holds it. The session
+    /// continues.
     DeleteLock {
         /// The session that holds the lock.
         session: SessionId,
@@ -85,7 +86,7 @@ pub enum Operation {
     },
     /// The record of how much of a session's time is used up.
     Checkpoint(LeaseCheckpoint),
-    /// The deletion of the counters of all locks that nobody has or waits for.
+    /// The deletion of the counters of all locks without a holder or waiter.
     Reap,
     /// The same as [`OpenSession`](Self::OpenSession), with a TTL that the client chooses.
     OpenSessionFor {
@@ -158,8 +159,8 @@ pub enum Answer {
 pub enum Reply {
     /// The session is open.
     Opened {
-        /// The owner of the session. A client that crashed and came back counts its attempts anew,
-        /// and must not take the session of its former life for its own.
+        /// The owner of the session. A restarted client numbers its attempts from 1 again, and must
+        /// not adopt the session of its previous incarnation.
         owner: Owner,
         /// The attempt that opened it.
         attempt: u64,

@@ -43,7 +43,7 @@ impl Readers {
         self.0.range(all).map(|(_, hold)| hold)
     }
 
-    /// Returns true if somebody has this lock to read.
+    /// Returns true if any session holds this lock in read mode.
     pub(super) fn read(&self, lock: LockId) -> bool {
         self.of(lock).next().is_some()
     }

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A session of a client.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Session {
-    /// The life of the client that opened it.
+    /// The client incarnation that opened it.
     pub owner: Owner,
     /// The number of renewals so far. A proposal to end the session names the version that it is
     /// about.

@@ -21,7 +21,7 @@ fn terms(log: &Log) -> Vec<(u64, u64)> {
 }
 
 #[test]
-fn an_empty_log_ends_where_it_begins() {
+fn an_empty_log_ends_at_its_base() {
     let empty = Log::default();
     assert!(empty.is_empty());
     assert_eq!(
@@ -37,7 +37,7 @@ fn an_empty_log_ends_where_it_begins() {
 }
 
 #[test]
-fn what_is_discarded_is_known_by_its_end_alone() {
+fn compaction_keeps_only_the_position_of_the_last_discarded_entry() {
     let (whole, late) = (log(&[1, 1, 2, 4], 0), log(&[1, 1, 2, 4], 2));
     assert_eq!((late.len(), late.is_empty()), (2, false));
     assert_eq!(terms(&late), [(3, 2), (4, 4)]);
@@ -54,7 +54,7 @@ fn what_is_discarded_is_known_by_its_end_alone() {
 }
 
 #[test]
-fn a_digest_stands_for_everything_up_to_an_entry() {
+fn a_digest_covers_the_whole_prefix() {
     let (one, other) = (log(&[1, 1, 2], 0), log(&[1, 2, 2], 0));
     let digest = |log: &Log, index| log.position(Index(index)).expect("it is there").digest;
     assert_eq!(digest(&one, 1), digest(&other, 1));
@@ -68,7 +68,7 @@ fn a_digest_stands_for_everything_up_to_an_entry() {
 }
 
 #[test]
-fn entries_take_the_place_of_what_comes_after() {
+fn appended_entries_replace_the_suffix() {
     let mut changed = log(&[1, 1, 2, 2], 1);
     let slots = changed.chained(Index(2), vec![entry(3)]);
     changed.replace_after(Index(2), &slots);
@@ -77,7 +77,7 @@ fn entries_take_the_place_of_what_comes_after() {
 }
 
 #[test]
-fn a_snapshot_begins_a_log_anew_unless_the_log_goes_on_from_it() {
+fn a_snapshot_resets_the_log_unless_the_log_contains_its_last_entry() {
     let last = log(&[1, 1, 2], 0).last();
     let mut goes_on = log(&[1, 1, 2, 2], 0);
     goes_on.begin_after(last);
@@ -90,7 +90,7 @@ fn a_snapshot_begins_a_log_anew_unless_the_log_goes_on_from_it() {
 }
 
 #[test]
-fn terms_are_found_from_both_ends() {
+fn the_first_and_last_index_of_a_term_are_found() {
     let whole = log(&[1, 1, 2, 4, 4, 4, 5], 0);
     let first = |log: &Log, index| log.first_of_term_at(Index(index)).0;
     assert_eq!([1, 2, 3, 4, 5, 6, 7].map(|index| first(&whole, index)), [1, 1, 3, 4, 4, 4, 7]);
@@ -131,7 +131,7 @@ fn the_latest_configuration_up_to_an_index_counts() {
 }
 
 #[test]
-fn what_is_counted_reads_as_a_number() {
+fn terms_and_indexes_step_and_display_as_numbers() {
     assert_eq!((Term(3).next(), Index(3).next()), (Term(4), Index(4)));
     assert_eq!((Index(3).previous(), Index(0).previous()), (Index(2), Index(0)));
     assert_eq!(format!("{}.{}", Index(7), Term(2)), "7.2");

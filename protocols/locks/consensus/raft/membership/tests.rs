@@ -10,7 +10,7 @@ use crate::raft::{RaftServer, RaftTimer, State};
 use locklab_contract::contract::Input;
 use locklab_contract::id::ServerId;
 
-/// Tells the leader that the second server has everything up to this entry.
+/// Acknowledges the log up to this entry, from the second server.
 fn has_up_to(server: &mut RaftServer, index: u64) -> Vec<String> {
     let State::Leader(leader) = server.state() else { panic!("it leads") };
     let appended = Appended { term: Term(1), round: leader.round(), result: Ok(Index(index)) };
@@ -39,7 +39,7 @@ fn a_change_waits_for_the_one_before_and_for_an_entry_of_the_leader() {
 /// A hand-over waits for a server that is behind until the second check of the quorum, and so for an
 /// election timeout at least: also if it begins in the moment before a check.
 #[test]
-fn a_hand_over_outlasts_the_next_quorum_check_and_not_the_one_after() {
+fn a_leadership_transfer_is_abandoned_at_the_second_quorum_check() {
     let mut server = leader();
     has_up_to(&mut server, 1);
     server.propose_soon(Proposal::NoOp, &mut Outbox::default());
@@ -95,7 +95,7 @@ fn a_leader_counts_its_broadcasts() {
 
 /// Every message with a newer term turns a leader into a follower (figure 2, all servers).
 #[test]
-fn a_newer_term_deposes() {
+fn a_newer_term_deposes_the_leader() {
     let (term, round) = (Term(9), 1);
     let tell = [
         RaftMessage::Vote(Vote { term, granted: true, pre_vote: false }),

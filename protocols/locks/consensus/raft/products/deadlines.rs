@@ -37,7 +37,7 @@ impl RaftServer {
         if self.table.session(session).is_some_and(|known| known.version == version) {
             self.products.overdue.insert(session, version);
             if self.knows_what_is_committed() {
-                self.session_is_over(session, version, out);
+                self.propose_expiry(session, version, out);
             }
         }
     }

@@ -86,11 +86,11 @@ impl RaftServer {
         &mut self,
         from: ServerId,
         client: ClientId,
-        request: ClientMessage,
+        request: &ClientMessage,
         out: &mut Outbox,
     ) {
         self.products.routes.via.insert(client, from);
-        self.serve(client, request.into(), out);
+        self.serve(client, request.clone().into(), out);
     }
 
     /// Sends each response of this step through its client's server.
@@ -123,9 +123,9 @@ impl RaftServer {
     }
 
     /// Passes the leader's response on to a client of this server.
-    pub(super) fn relay(&self, client: ClientId, response: ClientMessage, out: &mut Outbox) {
+    pub(super) fn relay(&self, client: ClientId, response: &ClientMessage, out: &mut Outbox) {
         if self.products.routes.via.get(&client) == Some(&self.id) {
-            out.send(client, response.into());
+            out.send(client, response.clone().into());
         }
     }
 

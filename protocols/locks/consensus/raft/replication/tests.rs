@@ -22,7 +22,7 @@ fn append(term: u64, after: (u64, u64), entries: &[(u64, Proposal)]) -> RaftMess
 }
 
 #[test]
-fn a_configuration_that_is_overwritten_is_in_force_no_more() {
+fn an_overwritten_configuration_no_longer_applies() {
     let mut follower = server(1);
     let everybody = follower.configuration().clone();
     let fewer = Configuration::from([ServerId(1), ServerId(2)]);
@@ -35,7 +35,7 @@ fn a_configuration_that_is_overwritten_is_in_force_no_more() {
 
 /// Discarded entries are committed, so an old message about them matches.
 #[test]
-fn what_was_discarded_matches() {
+fn compacted_entries_count_as_matching() {
     let mut follower = server(1);
     let no_ops: Vec<(u64, Proposal)> = (0..4).map(|_| (1, Proposal::NoOp)).collect();
     hears(&mut follower, 2, append(1, (0, 0), &no_ops[..3]));

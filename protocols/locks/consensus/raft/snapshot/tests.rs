@@ -46,7 +46,7 @@ fn installed(last: u64, wants: Option<usize>) -> RaftMessage {
 }
 
 #[test]
-fn what_is_wanted_next_is_sent_once() {
+fn a_requested_chunk_is_sent_once() {
     let mut leader = sends();
     let nothing: [String; 0] = [];
     assert_eq!(hears(&mut leader, 2, installed(9, Some(2))), nothing, "it was sent before");
@@ -56,7 +56,7 @@ fn what_is_wanted_next_is_sent_once() {
 }
 
 #[test]
-fn an_answer_about_another_snapshot_moves_nothing() {
+fn a_reply_for_another_snapshot_is_ignored() {
     let mut leader = sends();
     assert_eq!(hears(&mut leader, 2, installed(8, Some(4))), [] as [String; 0]);
     let offset = |server: &RaftServer| match &server.state {
@@ -87,7 +87,7 @@ fn install(term: u64, rows: Vec<LockRow>, done: bool) -> RaftMessage {
 }
 
 #[test]
-fn a_snapshot_of_an_older_term_is_not_for_it() {
+fn a_snapshot_from_an_older_term_is_rejected() {
     let mut follower = server(4);
     let before = follower.clone();
     let all = snapshot().table.rows(0, usize::MAX);
@@ -102,7 +102,7 @@ fn a_snapshot_of_an_older_term_is_not_for_it() {
 }
 
 #[test]
-fn what_is_known_to_be_committed_is_not_installed_again() {
+fn a_snapshot_below_the_commit_index_is_not_installed() {
     let mut follower = server(4);
     follower.table = LockTable::of_rows(snapshot().table.rows(0, 1));
     follower.commit_index = Index(9);

@@ -14,7 +14,7 @@ fn set(lock: u32, client: u32) -> RedisRequest {
     request(lock, client, RedisCommand::SetNxPx { lease: 10 * SECOND, fenced: true })
 }
 
-/// Returns keys by which client 1 has lock 1 until the wall clock shows 10 s, lock 3 for ever and
+/// Returns keys by which client 1 has lock 1 until the wall clock shows 10 s, lock 3 forever and
 /// lock 4 for 10 s from the grant; lock 2 is blocked.
 fn keys() -> Keys {
     let mut keys = Keys::default();
@@ -33,7 +33,7 @@ fn keys() -> Keys {
 }
 
 #[test]
-fn keys_are_read_in_the_order_of_their_locks_and_blocks_after_them() {
+fn keys_are_displayed_in_lock_order_before_blocks() {
     assert_eq!(Keys::default().to_string(), "nothing");
     assert_eq!(
         keys().to_string(),
@@ -48,7 +48,7 @@ fn keys_are_read_in_the_order_of_their_locks_and_blocks_after_them() {
 }
 
 #[test]
-fn a_lease_begins_with_the_requests_that_give_or_prolong_one() {
+fn only_grants_and_renewals_start_a_lease() {
     let keys = keys();
     let lease = |request| keys.lease(&request);
     assert_eq!(lease(set(5, 2)), Some(10 * SECOND), "it is free");

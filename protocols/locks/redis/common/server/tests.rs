@@ -6,7 +6,7 @@ use super::*;
 use locklab_contract::id::{ClientId, LockId};
 
 #[test]
-fn it_stays_away_from_its_second_life_on_and_comes_back() {
+fn a_restarted_server_ignores_requests_during_its_restart_delay() {
     let second = Duration::from_secs(1);
     for (delay, life, away) in [(second, 1, false), (second, 2, true), (Duration::ZERO, 2, false)] {
         let mut server = Redis::new(&RedisSettings::default(), &Keys::default()).delayed(delay);
@@ -60,8 +60,8 @@ fn a_stale_expiry_does_not_end_a_later_lease() {
     }
 }
 
-/// A real server looks at its clock when it is asked: what is over by then is over, though the timer that
-/// ends it may still be to come.
+/// Like Redis, the server reads its clock for each request, so a key can expire before its timer
+/// fires.
 #[test]
 fn a_renewal_after_the_end_of_a_lease_comes_too_late() {
     let settings = RedisSettings { expiry: Clock::Wall, ..RedisSettings::default() };

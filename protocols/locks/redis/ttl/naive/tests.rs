@@ -40,7 +40,7 @@ impl Harness {
 const TAKEN: RedisAnswer = RedisAnswer::Taken { token: None };
 
 #[test]
-fn a_key_that_comes_too_late_goes_back_if_it_is_its_own() {
+fn a_late_grant_is_deleted_unless_it_predates_a_restart() {
     let mut harness = Harness::asking();
     let refused = ["Refused { lock: LockId(1), definite: false }"];
     assert_eq!(harness.step(Input::Fired(RedisClientTimer::GiveUp(LOCK, 1))), refused);
@@ -51,7 +51,7 @@ fn a_key_that_comes_too_late_goes_back_if_it_is_its_own() {
 }
 
 #[test]
-fn a_timer_of_another_pass_changes_nothing() {
+fn a_stale_timer_changes_nothing() {
     let mut harness = Harness::asking();
     assert_eq!(harness.hears(1, RedisAnswer::Held), NOTHING);
     let ignores = |harness: &mut Harness, timer| {

@@ -41,7 +41,7 @@ fn ended(outcome: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_lock_is_lost_when_the_time_of_what_was_answered_last_is_over() {
+fn a_lock_is_lost_when_the_validity_of_the_last_acknowledged_renewal_ends() {
     let mut harness = Harness::holding();
     assert_eq!(
         harness.fires(TwoPhaseClientTimer::Validity(LOCK, 1, 2)),
@@ -68,7 +68,7 @@ fn a_lock_is_lost_when_the_time_of_what_was_answered_last_is_over() {
 }
 
 #[test]
-fn a_lock_is_lost_when_the_time_of_an_unanswered_renewal_is_over() {
+fn a_lock_is_lost_when_the_validity_of_an_unanswered_renewal_ends() {
     for renewal in [2, 3] {
         let mut harness = Harness::holding();
         harness.fires(TwoPhaseClientTimer::Renew(LOCK, 1));
@@ -126,7 +126,7 @@ fn a_release_ends_when_all_guards_have_answered() {
 }
 
 #[test]
-fn a_release_that_takes_too_long_is_over() {
+fn an_unanswered_release_ends_at_its_timeout() {
     let mut harness = Harness::holding();
     assert_eq!(
         harness.fires(TwoPhaseClientTimer::ReleaseOver(LOCK, 1)),
