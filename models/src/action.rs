@@ -5,15 +5,15 @@ use crate::state::InFlightMessage;
 /// Something that can happen next.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum SystemAction {
-    /// A node takes a step, or part of one, stands still or goes on.
+    /// A node takes all or part of a step, pauses or resumes.
     Step {
         /// The position of the node.
         node: u8,
         /// The reason.
         cause: StepCause,
-        /// The number of the transition. A step may go several ways: one for each answer to what the
-        /// node asks (a clock, a draw), and, while the bounds allow a crash, one for each place
-        /// between two effects at which the process can die.
+        /// The index of the transition. A step has one for each result of a clock reading or a
+        /// draw. While the bounds allow a crash, it also has one for each crash point between two
+        /// effects.
         transition: u32,
         /// For a message: set, if a copy of it stays in the network.
         keep: bool,
@@ -38,15 +38,15 @@ pub enum StepCause {
         /// Set, if its unsynced writes are lost too.
         power: bool,
     },
-    /// The node begins to stand still (only where time passes).
+    /// The node pauses (only in timed models).
     Pause,
-    /// The node goes on.
+    /// The node resumes.
     Resume,
 }
 
 impl StepCause {
-    /// All that matters to the node, in 20 bits: not for how long a message might have been on its
-    /// way.
+    /// Encodes the input in 20 bits. A message's remaining delay is omitted, because the node
+    /// cannot observe it.
     pub(crate) fn code(self) -> u64 {
         match self {
             Self::Message(flight) => u64::from(flight.message),

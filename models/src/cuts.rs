@@ -68,7 +68,7 @@ impl Bound {
         (allowed == 0).then_some(what)
     }
 
-    /// Says if a guarantee is easy to keep where this never happens.
+    /// Returns true if a guarantee holds trivially unless this happens.
     fn tries(self, guarantee: Guarantee) -> bool {
         use Guarantee::{Agreement, GrantExclusion, MutualExclusion, TokenOrder};
         match self {
@@ -115,7 +115,7 @@ impl Cuts {
         all.filter(|(_, cuts)| *cuts > 0).collect()
     }
 
-    /// Begins to count anew.
+    /// Resets the counts.
     pub(crate) fn clear(&self) {
         for count in &self.counts {
             count.store(0, Ordering::Relaxed);

@@ -60,7 +60,7 @@ pub(crate) struct Readiness {
     pub(crate) later: Option<u32>,
 }
 
-/// A node's position in so many bits.
+/// The number of bits for a node's index.
 const LINK_BITS: u32 = 4;
 
 /// A node and a cause as one number.
@@ -78,7 +78,7 @@ pub(crate) struct Expander<P: Protocol, T: Timing<P>> {
     pub(crate) timing: T,
     /// The nodes of the system, in the order of their positions.
     pub(crate) nodes: Vec<NodeId>,
-    /// The images of all this when nodes that are alike change places, if some are.
+    /// The images of these tables under permutations of symmetric nodes, if there are any.
     pub(crate) symmetry: Option<Symmetry>,
     /// True if the lock is searched without the storage.
     without_storage: bool,

@@ -25,7 +25,7 @@ const FIXED: [&str; 2] = ["settings: ", "workload: "];
 #[derive(Debug)]
 pub struct Explorer {
     model: LockModel<Erased>,
-    /// As it is searched, in which nodes that are alike stand for each other.
+    /// The configuration that is searched, with symmetry reduction.
     searched: ModelConfig<Erased>,
 }
 
@@ -58,7 +58,7 @@ pub struct ExploredState {
 impl Explorer {
     /// An explorer of this configuration.
     pub(crate) fn new(configuration: &ModelConfig<Erased>) -> Self {
-        // Nodes that are alike are still two to whoever looks at them.
+        // The user must see symmetric nodes as distinct.
         let plain = ModelConfig { alike: Vec::new(), ..configuration.clone() };
         Self { model: LockModel::new(plain), searched: configuration.clone() }
     }
@@ -90,7 +90,7 @@ impl Explorer {
         let next = self.moves(&state).into_iter();
         let next = next.filter_map(|action| Some(self.step(&state, action)?.0)).collect();
         let nodes = self.nodes().iter().enumerate();
-        let nodes = nodes.map(|(slot, node)| (*node, self.node_in_words(&state, slot))).collect();
+        let nodes = nodes.map(|(slot, node)| (*node, self.describe_node(&state, slot))).collect();
         Some(ExploredState { steps, first_leaders, given, nodes, next })
     }
 
@@ -99,7 +99,7 @@ impl Explorer {
         let other = ModelConfig { watch: vec![guarantee], ..self.searched.clone() };
         let other = LockModel::new(other);
         let (_, way) = shortest(&other, most).broken?;
-        // Each model has numbers of its own for what happens, so steps are found again by what they do.
+        // Each model numbers its actions differently, so steps are matched by their effects.
         let (mut there, mut here) = (other.plain_begin(), self.model.plain_begin());
         let mut choices = Vec::new();
         for action in other.plain_way(&way).0 {
@@ -154,7 +154,7 @@ impl Explorer {
         setting.protocol.in_role(Role::Leader, system.servers())
     }
 
-    fn node_in_words(&self, state: &SystemState, slot: usize) -> String {
+    fn describe_node(&self, state: &SystemState, slot: usize) -> String {
         let local = self.model.expander().locals.get(state.nodes[slot]);
         let mut text = folded(&format!("{:#?}", local.part));
         for timer in local.timers.iter() {
@@ -231,7 +231,7 @@ mod tests {
     use locklab_protocols::locks;
 
     #[test]
-    fn a_value_takes_few_lines() {
+    fn debug_output_is_folded_where_it_fits_a_line() {
         #[derive(Debug)]
         #[expect(dead_code, reason = "they are shown")]
         struct Node {
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn a_step_shows_what_it_did() {
+    fn a_step_lists_its_effects() {
         let explorer = naive();
         let begin = explorer.look(&[]).expect("the beginning");
         assert!(begin.steps.is_empty() && begin.next.len() > 1);
@@ -267,9 +267,9 @@ mod tests {
         assert_eq!(explorer.look(&[begin.next.len()]), None);
     }
 
-    /// Two hold, and the explorer goes on to what comes of it.
+    /// The explorer continues past the state with two holders.
     #[test]
-    fn it_goes_on_past_a_break() {
+    fn exploration_continues_past_a_violation() {
         let explorer = naive();
         let mut way = explorer
             .way_to_break(Guarantee::MutualExclusion, 100_000)

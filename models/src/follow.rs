@@ -137,7 +137,7 @@ impl LockModel<Erased> {
         shown.collect()
     }
 
-    /// A message that is on its way.
+    /// Returns a message in flight.
     fn flight(
         &self,
         state: &SystemState,
@@ -183,7 +183,8 @@ impl LockModel<Erased> {
         for (slot, cause) in self.causes(state, step) {
             for transition in self.transitions(state, slot, cause).iter().copied() {
                 let (sent, seen, end) = self.looks(transition);
-                // Who dies while it sends has sent everything in the model, where it may be lost.
+                // In the model, a node that crashes while sending has sent everything, and the
+                // network may lose it.
                 let unsent = match (end, sent.strip_prefix(step.sent.as_slice())) {
                     (StepEnd::Whole, Some([])) => &[],
                     (StepEnd::Dead { .. }, Some(unsent)) => unsent,

@@ -16,7 +16,7 @@ use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 /// The number of locks that guard a table, so that threads seldom meet.
 const SHARDS: usize = 32;
 
-/// The first chunk has room for so many values, and each other one for twice as many.
+/// The capacity of the first chunk. Each later chunk doubles it.
 const FIRST_CHUNK: usize = 64;
 
 /// Chunks enough for all numbers.
@@ -169,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_value_has_one_number_and_keeps_it() {
+    fn equal_values_get_the_same_id() {
         let interner = Interner::default();
         let numbers: Vec<u32> = (0..1000_u64).map(|value| interner.intern(value)).collect();
         let again: Vec<u32> = (0..1000_u64).map(|value| interner.intern(value)).collect();
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_is_given_once() {
+    fn a_mapped_number_cannot_be_remapped() {
         let map = NumberMap::default();
         assert_eq!(map.get(7), None);
         assert!(map.set(7, 3) && map.set(7, 3) && map.set(700, 0));
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn threads_agree_on_numbers() {
+    fn concurrent_threads_get_the_same_ids() {
         let interner = Interner::default();
         let all = || (0..5000_u64).map(|value| interner.intern(value)).collect::<Vec<u32>>();
         let (here, there) = std::thread::scope(|scope| {
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_known_is_not_computed_again() {
+    fn a_cached_value_is_not_recomputed() {
         let cache = Cache::default();
         assert_eq!(cache.get_or_compute((1_u32, 2_u32), || 3), 3);
         assert_eq!(cache.get_or_compute((1, 2), || unreachable!()), 3);

@@ -22,7 +22,7 @@ pub(crate) struct LocalState<P: Protocol, C> {
     pub(crate) part: NodeMachine<P>,
     /// The timers that run and are not measured. Each may fire at any moment, or never.
     pub(crate) timers: TimerSet<TimerOf<P>>,
-    /// The timers that are measured, and whatever else time is to the node.
+    /// The measured timers, and the node's other timing state.
     pub(crate) clock: C,
     /// The number of times that its application has asked for a lock.
     pub(crate) acquires: u8,
@@ -52,7 +52,8 @@ pub(crate) enum NodeInput<P: Protocol> {
 pub(crate) enum StepEnd {
     /// All of its effects happen.
     Whole,
-    /// The process dies after so many of them; perhaps unsynced writes are lost with it.
+    /// The process crashes after this many effects. With `power`, it also loses its unsynced
+    /// writes.
     Dead { after: usize, power: bool },
 }
 
@@ -70,7 +71,7 @@ pub(crate) struct LocalTransition<P: Protocol, C> {
     pub(crate) closed: usize,
     /// The events that it reported, in order.
     pub(crate) seen: Vec<Event>,
-    /// Set, if it changes nothing and tells nobody anything.
+    /// Set if it changes no state and has no observable effect.
     pub(crate) idle: bool,
     /// The bound that it counts against.
     pub(crate) spends: Option<Bound>,
@@ -127,20 +128,20 @@ pub(crate) struct Stepper<'a, P: Protocol, T> {
 }
 
 impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
-    /// A node that was never started.
-    pub(crate) fn unborn(&self, node: NodeId) -> LocalState<P, T::Clock> {
+    /// Returns the state of a node before its first start.
+    pub(crate) fn before_start(&self, node: NodeId) -> LocalState<P, T::Clock> {
         let part = System::new(&self.config.setting).part(node);
         LocalState { part, timers: TimerSet::new(), clock: T::Clock::default(), acquires: 0 }
     }
 
-    /// A system in which this node is as it is, to do something with it.
+    /// Returns a system in which to step this node from the given state.
     pub(crate) fn system(&self, node: NodeId, part: &NodeMachine<P>) -> System<P> {
         let mut system = System::new(&self.config.setting);
         system.put(node, part.clone());
         system
     }
 
-    /// Everything that an input can lead to; nothing, if it cannot happen.
+    /// Returns every transition that an input can cause, or none if the input is not enabled.
     pub(crate) fn transitions(
         &self,
         node: NodeId,
@@ -164,7 +165,7 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
                 Input::Message { from: *from, body: body.clone() }
             }
             NodeInput::Message { .. } => {
-                // No process is there to hear it.
+                // The process is down, so the input is lost.
                 let unheard = LocalTransition::silent(before.clone());
                 return vec![LocalTransition { idle: true, ..unheard }];
             }
@@ -215,7 +216,7 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
             }
             for after in 1..execution.effects.len() {
                 // Timers die with the process, and answers are part of the step.
-                if !outlives::<P>(&execution.effects[after - 1]) {
+                if !survives_crash::<P>(&execution.effects[after - 1]) {
                     continue;
                 }
                 // Of messages that may be lost, all may as well have been sent.
@@ -425,8 +426,8 @@ fn with_clock<P: Protocol, C: Clone>(
     LocalTransition { seen: vec![Event::Host(event)], ..LocalTransition::silent(after) }
 }
 
-/// Says if it makes a difference to a process that dies that this was done.
-fn outlives<P: Protocol>(effect: &SystemEffect<P>) -> bool {
+/// Returns true if this effect still matters after the process crashes.
+fn survives_crash<P: Protocol>(effect: &SystemEffect<P>) -> bool {
     match effect {
         Effect::Send { .. } | Effect::Write(_) | Effect::Sync | Effect::Notify(_) => true,
         Effect::Arm { .. } | Effect::Disarm(_) | Effect::ReadClock(_) | Effect::Draw(_) => false,

@@ -72,7 +72,7 @@ pub enum RouteEffect {
         /// The timer, as the program prints it.
         timer: String,
     },
-    /// Chance decides something.
+    /// A random decision.
     Drawn {
         /// The outcome.
         draw: u32,
@@ -88,13 +88,13 @@ pub struct CrashPoint {
     pub torn: bool,
 }
 
-/// The route of a way, the start of all nodes included. Messages that are thrown away are left out:
-/// they do not arrive. So are the time that passes and the standing still: a host that makes the
-/// steps happen finds out when that can be.
+/// Returns the route of a path, including the start of all nodes. It omits discarded messages,
+/// which never arrive. It also omits ticks and pauses, because the host that replays the steps
+/// chooses their times.
 ///
 /// # Panics
 ///
-/// If one of the actions cannot happen where it stands.
+/// If an action is not enabled in its state.
 pub(crate) fn route<P: Protocol, T: Timing<P>>(
     model: &StateSpace<P, T>,
     way: &[SystemAction],
@@ -156,7 +156,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
 
 /// The first step of a node.
 fn started<P: Protocol, T: Timing<P>>(stepper: &Stepper<'_, P, T>, node: NodeId) -> RouteStep {
-    let part = stepper.unborn(node).part;
+    let part = stepper.before_start(node).part;
     let executions = executions(stepper, node, &part, &NodeInput::Start);
     let effects = left(&executions[0], executions[0].effects.len());
     RouteStep { node, cause: RouteCause::Started, effects, crash: None }
@@ -205,7 +205,7 @@ fn effects<P: Protocol, T: Timing<P>>(
     executions.iter().find_map(fits).expect("a step that this node can take")
 }
 
-/// So many of the effects of a step, with what was drawn in them.
+/// Returns the first effects of a step, with their draws.
 fn left<P: Protocol>(execution: &Execution<P>, last: usize) -> Vec<RouteEffect> {
     let drawn = execution.draws.iter().filter(|(question, _)| *question < last);
     let drawn = drawn.map(|(_, draw)| RouteEffect::Drawn { draw: *draw });

@@ -7,7 +7,7 @@ use std::hash::{Hash, Hasher};
 /// The most nodes that a state has room for.
 pub const MOST_NODES: usize = 8;
 
-/// So many half ticks, or more, are for ever.
+/// This many half ticks or more mean forever.
 pub(crate) const NEVER: u16 = u16::MAX;
 
 /// The same, for the first half tick.
@@ -18,14 +18,14 @@ pub(crate) fn sooner(left: u16) -> u16 {
     if left >= NEVER_YET { NEVER } else { left.saturating_sub(1) }
 }
 
-/// A message on its way, and how long it may still be, in half ticks. The message 0 is none.
+/// A message in flight, and its maximum remaining delay in half ticks. Message 0 means none.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct InFlightMessage {
     pub(crate) message: u16,
     pub(crate) left: u16,
 }
 
-/// The form in which a state keeps a message on its way.
+/// The representation of a message in flight.
 pub trait MessageSlot: Copy + Ord + Hash + Default + Debug + Send + Sync + 'static {
     /// A message, as it is kept.
     fn pack(flight: InFlightMessage) -> Self;
@@ -34,7 +34,7 @@ pub trait MessageSlot: Copy + Ord + Hash + Default + Debug + Send + Sync + 'stat
     fn unpack(self) -> InFlightMessage;
 }
 
-/// A message may take for ever, where no time passes.
+/// In an untimed model, a message has no deadline.
 impl MessageSlot for u16 {
     fn pack(flight: InFlightMessage) -> Self {
         flight.message
@@ -63,8 +63,8 @@ pub struct SystemState<S = u16> {
     pub(crate) nodes: [u32; MOST_NODES],
     /// The state of the observer.
     pub(crate) observer: u32,
-    /// The messages on their way, each as often as it is there, in the order of the model; those of
-    /// one link in the order of sending where links keep it.
+    /// The multiset of messages in flight, in the model's order. On ordered links, messages are in
+    /// the order of sending.
     pub(crate) flights: [S; MOST_IN_FLIGHT],
     /// The number of late messages at the front of `flights`, if delays are bounded.
     pub(crate) late: u8,
@@ -143,7 +143,7 @@ impl<S: MessageSlot> SystemState<S> {
         }
     }
 
-    /// The messages on their way, in order.
+    /// Returns the messages in flight, in order.
     pub(crate) fn in_flight(&self) -> &[S] {
         let used = self.flights.iter().position(|slot| *slot == S::default());
         &self.flights[..used.unwrap_or(self.flights.len())]
@@ -211,7 +211,7 @@ mod tests {
     };
 
     #[test]
-    fn messages_stay_in_order_however_they_come_and_go() {
+    fn messages_stay_sorted_across_insertions_and_removals() {
         let mut state = EMPTY;
         for message in [5, 3, 9, 3, 1] {
             assert!(state.send(message, |other| other <= message));
@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_network_takes_no_more() {
+    fn a_full_network_rejects_another_message() {
         let mut state = EMPTY;
         assert!((0..MOST_IN_FLIGHT).all(|_| state.send(7, |_| true)));
         assert!(!state.send(7, |_| true));
@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn the_time_of_a_message_tells_states_apart() {
+    fn states_differ_if_a_message_deadline_differs() {
         let mut state = SystemState::<InFlightMessage>::empty(0);
         let flight = |(message, left)| InFlightMessage { message, left };
         for pair in [(5, 1), (3, 2), (9, 0), (3, 1)] {
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn what_never_happens_comes_no_nearer() {
+    fn a_tick_shortens_only_finite_deadlines() {
         assert_eq!([2, 1, 0, NEVER_YET, NEVER].map(sooner), [1, 0, 0, NEVER, NEVER]);
     }
 }

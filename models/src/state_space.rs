@@ -81,7 +81,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         if let Some(symmetry) = &model.expander.symmetry {
             let begun = |places| model.after_prelude(Some(places)).0;
             let beginnings: Vec<_> = symmetry.permutations().iter().map(begun).collect();
-            model.expander.pair_beginnings(symmetry, &beginnings);
+            model.expander.pair_initial_states(symmetry, &beginnings);
         }
         model.reset();
         model
@@ -97,30 +97,30 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         &self.cuts
     }
 
-    /// Says if the search reached a goal so far.
+    /// Returns true if the search has reached a goal.
     pub fn has_reached(&self, goal: Goal) -> bool {
         GoalSet(self.reached.load(Ordering::Relaxed)).contains(goal)
     }
 
-    /// Says if the search came by a landmark so far.
+    /// Returns true if the search has passed a landmark.
     pub fn has_passed(&self, landmark: usize) -> bool {
         GoalSet(self.reached.load(Ordering::Relaxed)).has_landmark(landmark)
     }
 
-    /// The watched guarantees that no run so far put to the test, each with the reason: what no run
-    /// tries none breaks. Not while a search goes on.
+    /// Returns the watched guarantees that no path has exercised, each with the reason. Do not call
+    /// it during a search.
     pub fn not_exercised(&self) -> Vec<(Guarantee, String)> {
         let idle = |guarantee: &Guarantee| {
             let is_derived = self.reductions.storage && storage::DERIVED.contains(guarantee);
             let monitored = if is_derived { Guarantee::TokenOrder } else { *guarantee };
-            Some((*guarantee, self.reason_of_idleness(monitored)?))
+            Some((*guarantee, self.why_not_exercised(monitored)?))
         };
         self.configuration().watch.iter().filter_map(idle).collect()
     }
 
-    /// The reason why a guarantee was never put to the test; `None` if it was. All that observers
-    /// have seen is kept, so their monitors can be asked.
-    fn reason_of_idleness(&self, guarantee: Guarantee) -> Option<String> {
+    /// Returns why a guarantee was never exercised, or `None` if it was. All observer states are
+    /// retained, so their monitors can be queried.
+    fn why_not_exercised(&self, guarantee: Guarantee) -> Option<String> {
         let mut reasons = Vec::new();
         for observer in self.expander.observers.values() {
             let Verdict::NotExercised { reason } = observer.verdict(guarantee) else { return None };
@@ -128,8 +128,8 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
                 reasons.push(reason);
             }
         }
-        // The first is that nothing has happened yet. The smallest of the others is the same
-        // whatever was seen first.
+        // The first reason is that of the initial state. The smallest of the others does not depend
+        // on the search order.
         let first = reasons.first().cloned();
         reasons.into_iter().skip(1).min().or(first)
     }
@@ -186,8 +186,8 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         self.begin
     }
 
-    /// The state that stands for this one and all that differ from it only by who is who of nodes
-    /// that are alike, and the permutation that leads there.
+    /// Returns the canonical state among all permutations of symmetric nodes, and the permutation
+    /// that yields it.
     fn canonical(&self, state: SystemState<T::Slot>) -> (SystemState<T::Slot>, usize) {
         match &self.expander.symmetry {
             None => (state, 0),
@@ -195,7 +195,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         }
     }
 
-    /// The number of states that a canonical one stands for.
+    /// Returns the number of states that a canonical state represents.
     pub fn stands_for(&self, state: &SystemState<T::Slot>) -> usize {
         let Some(symmetry) = &self.expander.symmetry else {
             return 1;
@@ -206,7 +206,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         all.collect::<std::collections::BTreeSet<_>>().len()
     }
 
-    /// The place of a message among those on their way.
+    /// Returns the sort key of a message in flight.
     fn place(&self, slot: T::Slot) -> (u32, u16) {
         let flight = slot.unpack();
         T::order(self.expander.link(flight.message), flight, self.bounds().in_order)
@@ -217,8 +217,8 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         slots.sort_by_key(|slot| self.place(*slot));
     }
 
-    /// The reason why nodes that should be alike are not, if that turned up: what was searched until
-    /// then proves nothing.
+    /// Returns why nodes that were declared symmetric are not, if that was detected. The search so
+    /// far then proves nothing.
     pub fn contradiction(&self) -> Option<&str> {
         self.expander.symmetry.as_ref()?.contradiction()
     }

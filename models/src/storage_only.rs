@@ -15,7 +15,7 @@ pub struct StorageOnlyProtocol {
     pub tokens: u32,
 }
 
-/// A client that grants itself whatever it asks for.
+/// A client that grants itself every lock that it requests.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct ArbitraryClient {
     clients: u32,

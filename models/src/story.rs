@@ -139,24 +139,24 @@ pub(crate) fn tell_with_time<P: Protocol, T: Timing<P>>(
 }
 
 impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
-    /// Everything that is to be told of a way, from the start of all nodes on: what has happened
-    /// before the search began, and the way, with every node under its own name.
+    /// Returns the steps of a story: the start of all nodes, the prelude, and then the path, with
+    /// each node under its own name.
     ///
     /// # Panics
     ///
-    /// If one of the actions cannot happen where it stands.
+    /// If an action is not enabled in its state.
     pub(crate) fn told(&self, way: &[SystemAction]) -> Vec<SystemAction> {
         let mut actions = self.prelude();
         actions.extend(self.plain_way(way).0);
         actions
     }
 
-    /// A way through canonical states, in which nodes that are alike may change places with each
-    /// step, as a way on which each keeps its name; and where that ends.
+    /// Converts a path through canonical states, on which symmetric nodes may swap at each step, to
+    /// one on which each node keeps its name. Also returns its last state.
     ///
     /// # Panics
     ///
-    /// If one of the actions cannot happen where it stands.
+    /// If an action is not enabled in its state.
     pub(crate) fn plain_way(
         &self,
         way: &[SystemAction],
@@ -165,7 +165,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         let mut plain = self.plain_begin();
         let mut actions = Vec::new();
         for action in way {
-            let own = self.under_own_names(&plain, &canonical, *action);
+            let own = self.concrete_action(&plain, &canonical, *action);
             plain = self.plain_successor(&plain, own).expect("a way of this model").state;
             self.discard_dead_messages(&mut plain);
             canonical = self.successor(&canonical, *action).expect("a way of this model").state;
@@ -174,8 +174,8 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         (actions, plain)
     }
 
-    /// The action of a state that stands for an action of the canonical state.
-    fn under_own_names(
+    /// Returns the action of a state that corresponds to an action of its canonical state.
+    fn concrete_action(
         &self,
         plain: &SystemState<T::Slot>,
         canonical: &SystemState<T::Slot>,
@@ -306,7 +306,7 @@ pub(crate) fn words(value: &impl fmt::Debug) -> String {
     short(&format!("{value:?}"))
 }
 
-/// Names of numbers that say nothing beside the number, and what stands for them.
+/// The newtypes whose names add nothing to their numbers, each with its abbreviation.
 const NUMBERS: [(&str, &str); 9] = [
     ("ClientId(", "c"),
     ("ServerId(", "s"),
@@ -354,7 +354,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_need_no_types() {
+    fn ids_are_abbreviated_in_stories() {
         let owner = "Owner { client: ClientId(2), incarnation: Incarnation(1) }";
         let said = short(&format!("Lock(Take {{ lock: LockId(1), owner: {owner} }})"));
         assert_eq!(said, "Take { lock: L1, owner: c2 }");

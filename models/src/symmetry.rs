@@ -26,10 +26,10 @@ use std::sync::OnceLock;
 /// The place that each node goes to, by position.
 pub(crate) type Permutation = [u8; MOST_NODES];
 
-/// The images of the parts of states when nodes that are alike change places.
+/// The images of state components under permutations of symmetric nodes.
 #[derive(Debug)]
 pub(crate) struct Symmetry {
-    /// All ways to change places; the first changes none.
+    /// All permutations; the first is the identity.
     permutations: Vec<Permutation>,
     /// The composition of two permutations: `after[second][first]`.
     after: Vec<Vec<usize>>,
@@ -73,7 +73,8 @@ fn orders(nodes: &[usize]) -> Vec<Vec<usize>> {
 }
 
 impl Symmetry {
-    /// Of these nodes, of which those in one group are alike; `None` if no two are.
+    /// Returns the symmetry of these nodes, given the groups of symmetric ones; `None` if no two
+    /// are symmetric.
     pub(crate) fn new(nodes: &[NodeId], alike: &[Vec<NodeId>]) -> Option<Self> {
         let identity: Permutation = std::array::from_fn(|place| place as u8);
         let mut permutations = vec![identity];
@@ -116,12 +117,12 @@ impl Symmetry {
         })
     }
 
-    /// All ways to change places; the first changes none.
+    /// Returns all permutations; the first is the identity.
     pub(crate) fn permutations(&self) -> &[Permutation] {
         &self.permutations
     }
 
-    /// The permutation that takes everybody back.
+    /// Returns the inverse of a permutation.
     pub(crate) fn back(&self, permutation: usize) -> usize {
         let back = |other: &usize| self.after[*other][permutation] == 0;
         (0..self.permutations.len()).find(back).expect("they form a group")
@@ -132,18 +133,18 @@ impl Symmetry {
         self.after[second][first]
     }
 
-    /// The reason why the nodes are not alike, once that is known.
+    /// Returns why the nodes are not symmetric, once that is known.
     pub(crate) fn contradiction(&self) -> Option<&str> {
         self.contradiction.get().map(String::as_str)
     }
 
-    /// They are not alike.
+    /// Records that the nodes are not symmetric.
     pub(crate) fn contradict(&self, why: impl FnOnce() -> String) {
         self.contradiction.get_or_init(why);
     }
 
-    /// States what each permutation makes of the first of these numbers, and with it what each makes
-    /// of the others. Says whether that was known.
+    /// Records the image of the first number under each permutation, which also determines the
+    /// images of the others. Returns true if they were already known.
     pub(crate) fn state(&self, images: &Images, what: &'static str, orbit: &[u32]) -> bool {
         let known = |(permutation, number): (usize, &u32)| {
             images.get(permutation, orbit[0]).is_some_and(|known| known == *number)
@@ -249,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn counterparts_of_counterparts_are_known_too() {
+    fn recording_one_orbit_defines_the_images_of_all_its_members() {
         let symmetry = two_and_two();
         assert!(!symmetry.state(&symmetry.locals, "node", &[10, 11, 12, 13]));
         assert!(symmetry.state(&symmetry.locals, "node", &[10, 11, 12, 13]));
@@ -260,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn two_counterparts_are_a_contradiction() {
+    fn two_images_of_one_value_refute_the_symmetry() {
         let symmetry = two_and_two();
         symmetry.state(&symmetry.messages, "message", &[1, 2, 3, 4]);
         symmetry.state(&symmetry.messages, "message", &[1, 2, 5, 6]);

@@ -12,26 +12,26 @@ pub trait Timing<P: Protocol>: Debug + Send + Sync + 'static {
     /// The state of a node besides its machine and the timers that may fire at any moment.
     type Clock: Clone + Eq + Hash + Debug + Default + Send + Sync;
 
-    /// The form in which a state keeps a message on its way.
+    /// The representation of a message in flight.
     type Slot: MessageSlot;
 
-    /// Says if time passes.
+    /// Whether time passes.
     const PASSES: bool;
 
     /// The longest delay of a message, in half ticks.
     fn delay(&self) -> u16;
 
-    /// Says if a message was sent so short a time ago that it cannot have arrived.
+    /// Returns true if a message was sent too recently to have arrived.
     fn is_too_new(&self, flight: InFlightMessage) -> bool;
 
-    /// The place of a message among those on their way, by its link where no time passes; messages
-    /// of equal place stay in the order of sending.
+    /// Returns the sort key of a message in flight, which is its link in an untimed model. Messages
+    /// with equal keys stay in the order of sending.
     fn order(link: u32, flight: InFlightMessage, in_order: bool) -> (u32, u16);
 
     /// Measures a timer that is armed; false if it is not measured and may fire at any moment.
     fn arm(&self, clock: &mut Self::Clock, timer: &TimerOf<P>, arming: TimerContext) -> bool;
 
-    /// Forgets a timer; says if it was measured.
+    /// Removes a timer, and returns true if it was measured.
     fn disarm(clock: &mut Self::Clock, timer: &TimerOf<P>) -> bool;
 
     /// The measured timers that may fire now.
@@ -40,10 +40,10 @@ pub trait Timing<P: Protocol>: Debug + Send + Sync + 'static {
     /// The permits of a clock.
     fn permits(&self, clock: &Self::Clock) -> AllowedMoves;
 
-    /// The clock of a node that begins to stand still.
+    /// Returns the clock of a node that pauses.
     fn paused(&self, clock: &Self::Clock) -> Self::Clock;
 
-    /// The clock of a node that goes on.
+    /// Returns the clock of a node that resumes.
     fn resumed(clock: &Self::Clock) -> Self::Clock;
 
     /// A clock half a tick later; `None` if something must happen before.
@@ -68,9 +68,9 @@ pub struct AllowedMoves {
     pub(crate) runs: bool,
     /// Set, if one of its timers must fire before time passes.
     pub(crate) is_due: bool,
-    /// Set, if it may begin to stand still.
+    /// Set if the node can pause.
     pub(crate) may_pause: bool,
-    /// Set, if it may go on.
+    /// Set if the node can resume.
     pub(crate) may_resume: bool,
 }
 

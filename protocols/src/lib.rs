@@ -1,7 +1,7 @@
 //! Locks as pure state machines: the contract, the specification and the built-in locks.
 //!
 //! This crate re-exports `locklab-core` and lists the built-in [`locks`]. Start with [`contract`],
-//! which has a complete lock in about forty lines.
+//! which has a short, complete lock.
 //!
 //! ```
 //! use locklab_protocols::locks::ticket::TicketLock;

@@ -51,7 +51,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     #[test]
-    fn every_order_comes_up_and_the_ends_often() {
+    fn every_interleaving_is_sampled_and_the_extremes_often() {
         let mut chance = Chance::new(7, &"test");
         let mut counts = BTreeMap::<u32, u32>::new();
         for _ in 0..3_000 {

@@ -96,8 +96,8 @@ impl<'a> AimContext<'a> {
         }
     }
 
-    /// The servers that lead, with those that come next by number until there are so many; none if
-    /// none leads.
+    /// Returns the leaders, and then the next servers by number, up to this many. Returns none if
+    /// there is no leader.
     fn around_leaders(&self, many: usize) -> Vec<bool> {
         let servers = self.servers;
         let mut chosen = vec![false; servers];
@@ -140,7 +140,7 @@ impl<'a> AimContext<'a> {
                 vec![(set(&|slot| slot < middle), set(&|slot| slot > middle))]
             }
             PartitionShape::MajoritiesRing => {
-                // Everybody sees so many neighbours on each side that it makes a majority.
+                // Each server reaches enough neighbours on both sides to form a majority.
                 let reach = (servers / 2).div_ceil(2);
                 let far = |one: usize, other: usize| {
                     let distance = one.abs_diff(other);

@@ -12,27 +12,25 @@ use locklab_core::time::Time;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
-/// So many events for each node at one moment are no coincidence: one of them repeats something
-/// without waiting.
-const MOST_AT_ONCE: u64 = 1_000;
+/// This many events per node at one instant mean that a node loops without waiting.
+const MAX_EVENTS_PER_NODE_AT_ONCE: u64 = 1_000;
 
-/// So many events at one moment are fine, however few nodes there are.
-const FINE_AT_ONCE: u64 = 10_000;
+/// This many events at one instant are always allowed.
+const EVENTS_ALWAYS_ALLOWED: u64 = 10_000;
 
 /// The least number of events between two looks at the memory.
-const LOOKS_EVERY: u64 = 1 << 14;
+const CHECK_INTERVAL: u64 = 1 << 14;
 
-/// So many bytes are counted in the time that one event takes, at least. Looks at much memory are
-/// further apart, so that a run spends most of its time on its events, and not so far that it could
-/// take as much again between two of them.
+/// The minimum number of bytes that can be measured in the time of one event. A large run is
+/// measured less often, so that events take most of its time, but often enough that its memory
+/// cannot double in between.
 const COUNTED_IN_AN_EVENT: u64 = 256;
 
-/// The bytes that the simulator keeps for each node beside the node's own state: its clocks, faults
-/// and streams of chance.
+/// The simulator's overhead for each node, in bytes: its clocks, faults and random number streams.
 const OF_NODE: u64 = 1 << 10;
 
-/// The bytes that the simulator keeps for each message and timer beside its content: the queue
-/// doubles when it is full, and is there twice while it does.
+/// The simulator's overhead for each message and timer, in bytes. A full queue doubles, and both
+/// copies exist while it does.
 const OF_WAITING: u64 = 1 << 9;
 
 const MIB: u64 = 1 << 20;
@@ -43,7 +41,7 @@ pub fn least_memory(nodes: usize) -> u64 {
     (nodes as u64).saturating_mul(OF_NODE).div_ceil(MIB)
 }
 
-/// The bytes that the simulator keeps for so many nodes, messages and timers, without their content.
+/// Returns the simulator's overhead for this many nodes, messages and timers.
 pub(crate) fn frame(nodes: usize, waiting: usize) -> u64 {
     nodes as u64 * OF_NODE + waiting as u64 * OF_WAITING
 }
@@ -54,7 +52,7 @@ pub(crate) fn memory_of(value: &impl Hash) -> u64 {
     memory_fed(|mut hasher| value.hash(&mut hasher))
 }
 
-/// The same for all that a function feeds to a hasher.
+/// Returns the same for everything that a function feeds to a hasher.
 pub(crate) fn memory_fed(feed: impl FnOnce(&mut dyn Hasher)) -> u64 {
     let mut counted = HashedBytes(0);
     feed(&mut counted);
@@ -88,12 +86,12 @@ pub(crate) enum EarlyEnd {
     AtOnce(u64),
     /// It took more memory than this, in MiB.
     Memory(u64),
-    /// Somebody stopped it.
+    /// The run was interrupted.
     Stopped,
 }
 
-/// The budget that so many messages and timers are beyond before the first event, if any: nodes that greet all others
-/// when they start are many messages.
+/// Returns the budget, if any, that this many messages and timers exceed before the first event.
+/// Nodes that contact all others at their start send many messages.
 pub(crate) fn spent_at_start(plan: &Plan, nodes: usize, waiting: usize) -> Option<EarlyEnd> {
     let is_spent = frame(nodes, waiting) / MIB >= plan.most_memory;
     is_spent.then_some(EarlyEnd::Memory(plan.most_memory))
@@ -115,28 +113,29 @@ pub(crate) struct Budget {
 }
 
 impl Budget {
-    /// Nothing has happened in a run of this plan, on so many nodes.
+    /// Returns the initial usage of a run of this plan on this many nodes.
     pub(crate) fn new(plan: &Plan, nodes: usize) -> Self {
         Self {
             most: plan.most_events,
-            most_at_once: FINE_AT_ONCE.max(MOST_AT_ONCE * nodes as u64),
+            most_at_once: EVENTS_ALWAYS_ALLOWED.max(MAX_EVENTS_PER_NODE_AT_ONCE * nodes as u64),
             most_memory: plan.most_memory,
             events: 0,
             at_once: 0,
             next_look: 1,
-            most_waiting: LOOKS_EVERY,
+            most_waiting: CHECK_INTERVAL,
         }
     }
 
-    /// Counts an event, while so many messages and timers wait. `same_moment` says that it is at the moment of the one
-    /// before. Returns true if a budget may be used up: seldom.
+    /// Counts an event, given the number of pending messages and timers. `same_moment` is true if
+    /// no time has passed since the previous event. Returns true in the rare case that a budget may
+    /// be exhausted.
     #[inline]
     pub(crate) fn count(&mut self, same_moment: bool, waiting: usize) -> bool {
         self.events += 1;
         self.at_once = if same_moment { self.at_once + 1 } else { 0 };
         self.events > self.most
             || self.at_once >= self.most_at_once
-            || self.is_time_to_look(waiting)
+            || self.is_measurement_due(waiting)
     }
 
     /// Returns the budget of events that the last one is beyond, if any.
@@ -147,23 +146,24 @@ impl Budget {
         (self.at_once >= self.most_at_once).then_some(EarlyEnd::AtOnce(self.at_once))
     }
 
-    /// Returns true if it is time to look at the memory, while so many messages and timers wait.
+    /// Returns true if the memory should be measured, given the number of pending messages and
+    /// timers.
     #[inline]
-    pub(crate) fn is_time_to_look(&self, waiting: usize) -> bool {
+    pub(crate) fn is_measurement_due(&self, waiting: usize) -> bool {
         self.events == self.next_look || waiting as u64 > self.most_waiting
     }
 
-    /// Takes note that the run keeps so many bytes, and messages and timers. Returns the budget that
-    /// they are beyond, if so.
+    /// Records the run's bytes and its pending messages and timers. Returns the budget that they
+    /// exceed, if any.
     pub(crate) fn look(&mut self, bytes: u64, waiting: usize) -> Option<EarlyEnd> {
-        self.next_look = self.events + LOOKS_EVERY + bytes / COUNTED_IN_AN_EVENT;
-        self.most_waiting = LOOKS_EVERY.max(2 * waiting as u64);
+        self.next_look = self.events + CHECK_INTERVAL + bytes / COUNTED_IN_AN_EVENT;
+        self.most_waiting = CHECK_INTERVAL.max(2 * waiting as u64);
         (bytes / MIB >= self.most_memory).then_some(EarlyEnd::Memory(self.most_memory))
     }
 }
 
 impl EarlyEnd {
-    /// The reason that nothing is known of a run that stood at this moment, of so much time.
+    /// Explains why a run that stopped at `at`, before `end`, is inconclusive.
     pub(crate) fn reason(self, at: Time, end: Time) -> String {
         format!("{self} at {at} of {end}, and the run ended there")
     }

@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn streams_are_the_same_for_ever_and_differ_by_name() {
+    fn streams_match_their_pinned_values_and_differ_by_name() {
         let draw = |seed, name: &str| Chance::new(seed, &name).number();
         assert_eq!(draw(1, "network"), draw(1, "network"));
         assert_ne!(draw(1, "network"), draw(1, "timers"));
@@ -103,11 +103,11 @@ mod tests {
         assert_eq!(draw(1, "network"), PINNED);
     }
 
-    /// If this changes, every seed that anybody ever wrote down is void.
+    /// A change here invalidates every recorded seed.
     const PINNED: u64 = 2_997_911_991_307_450_864;
 
     #[test]
-    fn every_number_below_a_bound_comes_up() {
+    fn every_number_below_a_bound_is_sampled() {
         let mut chance = Chance::new(7, &"test");
         let mut counts = [0_u32; 5];
         for _ in 0..5000 {
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn a_share_of_zero_never_comes_and_of_a_hundred_always() {
+    fn zero_percent_never_happens_and_a_hundred_always_does() {
         let mut chance = Chance::new(7, &"test");
         assert!((0..1000).all(|_| !chance.percent(0)));
         assert!((0..1000).all(|_| chance.percent(100)));

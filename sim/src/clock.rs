@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fast_clock_is_due_early_and_shows_so_when_it_is() {
+    fn a_fast_clock_reaches_its_deadline_early() {
         let mut clocks = Clocks::default();
         clocks.set_rate(at(10), 110);
         let deadline = Reading(clocks.read(Clock::Monotonic, at(10)).0 + 11 * SECOND);
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn a_jump_moves_the_wall_clock_alone() {
+    fn a_jump_moves_only_the_wall_clock() {
         let mut clocks = Clocks::default();
         let deadline = Reading(WALL_START + 10 * SECOND);
         assert_eq!(clocks.due(Clock::Wall, deadline), Some(at(10)));
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_due_has_been_shown_at_every_rate() {
+    fn a_timer_is_due_exactly_when_its_clock_reaches_the_deadline() {
         for percent in [1, 33, 90, 101, 250] {
             let mut clocks = Clocks::default();
             clocks.set_rate(at(1), percent);

@@ -45,7 +45,7 @@ impl CoverageRecorder {
         self.last = Some(now);
     }
 
-    /// A fault of this kind strikes.
+    /// Records that a fault of this kind was injected.
     pub(super) fn struck(&mut self, kind: &'static str, standing: Situation) {
         self.struck.insert((kind, standing));
     }
@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn three_in_a_row_are_a_sequence() {
+    fn three_consecutive_events_form_a_sequence() {
         let mut watched = CoverageRecorder::default();
         let [one, two, three] = [Trigger::Acquires, Trigger::Rejected, Trigger::Granted];
         for event in [one, two, three, one] {

@@ -52,7 +52,7 @@ pub struct Opening {
 }
 
 impl Opening {
-    /// Favours the steps at which a crash can leave the disk behind what other nodes have heard.
+    /// Favours the steps at which a crash can leave the disk behind what other nodes have received.
     fn importance(self) -> u64 {
         if self.is_exposed { 8 } else { 1 + 2 * u64::from(self.step.writes) }
     }

@@ -90,8 +90,8 @@ pub trait Host {
     /// Removes the rules of an injection.
     fn lift_rules(&mut self, strike: u64);
 
-    /// Something between them closes the connections of these nodes to those, who hear of it. Returns how many there were.
-    /// By default hosts have no connections, or close them by themselves.
+    /// Resets the connections from the first nodes to the second, which are notified. Returns their
+    /// number. By default, a host has no connections or closes them itself.
     fn reset_connections(&mut self, of: &NodeSet, heard_by: &NodeSet) -> u64 {
         let _ = (of, heard_by);
         0
@@ -115,17 +115,17 @@ pub trait Host {
     fn set_clock(&mut self, slot: usize, fault: usize, by: SignedDuration);
 }
 
-/// The time after which a fault that found no node to strike, and waits for one, looks again.
-const LOOKS_AGAIN: Duration = Duration::from_millis(1);
+/// The interval at which a fault that waits for a target tries again.
+const RETRY_INTERVAL: Duration = Duration::from_millis(1);
 
-/// A fault that has struck and not ended.
+/// An active fault.
 #[derive(Clone, Debug)]
-struct Strike {
+struct ActiveFault {
     fault: usize,
     since: Time,
     /// The nodes that it touches, the ends of its links included.
     touched: NodeSet,
-    /// The nodes that it strikes, and how; none for a fault of links.
+    /// Its target nodes and its effect on them; `None` for a link fault.
     struck: Option<(NodeSet, NodeFault)>,
     /// For a strobe: the clocks are wrong at the moment.
     displaced: bool,
@@ -147,17 +147,17 @@ pub struct Engine {
     nodes: usize,
     seed: u64,
     waiting: Vec<Waiting>,
-    active: BTreeMap<u64, Strike>,
+    active: BTreeMap<u64, ActiveFault>,
     strikes: u64,
     struck: Vec<Option<Time>>,
     /// The node at which the trigger of the latest injection occurred.
     pub(crate) subject: Option<usize>,
     ended: Vec<Option<Time>>,
-    /// The number of times that each struck after the first.
+    /// How often each fault was injected after the first time.
     again: Vec<u64>,
     cut_short: Vec<Option<TruncatedFault>>,
-    /// The number of times that each was felt; and of these, while a lock was held, and while one
-    /// was awaited.
+    /// How often each fault took effect: in total, while a lock was held, and while one was
+    /// awaited.
     felt: Vec<[u64; 3]>,
     /// A lock is held, and one is awaited.
     now: (bool, bool),
@@ -259,7 +259,7 @@ impl Engine {
         self.plan.faults.iter().enumerate().map(bites).collect()
     }
 
-    /// The stream of chance of one pair of groups that a fault of links stands between.
+    /// Returns the random number stream of a link fault for one pair of groups.
     ///
     /// It is named by what the fault is and not by its position, so that taking another one out of
     /// the plan leaves it alone. Of equal faults the earlier ones are counted.
@@ -301,7 +301,7 @@ pub fn begin<E>(host: &mut dyn Host<Error = E>) {
 pub fn come_due<E>(host: &mut dyn Host<Error = E>, due: ScheduledAction) -> Result<(), E> {
     match due {
         ScheduledAction::Strike { fault, subject } => strike(host, fault, subject),
-        ScheduledAction::Relief { strike } => relieve(host, strike),
+        ScheduledAction::Relief { strike } => end_fault(host, strike),
         ScheduledAction::Strobe { strike } => {
             strobe(host, strike);
             Ok(())
@@ -322,7 +322,7 @@ pub fn happened<E>(host: &mut dyn Host<Error = E>, trigger: Trigger, slot: usize
     let mut position = 0;
     while let Some(waiting) = host.engine().waiting.get(position) {
         let is_here = |host: &dyn Host<Error = E>| {
-            // What the servers of a lock tell, peers may tell as well: the fault waits for servers.
+            // Peers can report the same events as servers, but the fault waits for a server.
             host.aim(&waiting.at, Some(slot)).contains(slot)
                 && (!trigger.is_told_by_servers()
                     || host.aim(&Target::Servers.into(), None).contains(slot))
@@ -348,8 +348,7 @@ pub fn happened<E>(host: &mut dyn Host<Error = E>, trigger: Trigger, slot: usize
     Ok(())
 }
 
-/// A fault of the plan strikes, if there is any node that it can strike. If there is none, it looks
-/// again a little later, or never strikes: as it says.
+/// Injects a fault of the plan. Without a target, the fault is retried or dropped, as it specifies.
 fn strike<E>(
     host: &mut dyn Host<Error = E>,
     fault: usize,
@@ -377,7 +376,7 @@ fn strike<E>(
     };
     let now = host.now();
     if touched.is_empty() && when.waits_for_a_node() {
-        host.later(now + LOOKS_AGAIN, ScheduledAction::Strike { fault, subject });
+        host.later(now + RETRY_INTERVAL, ScheduledAction::Strike { fault, subject });
         return Ok(());
     }
     if let Some(every) = when.every() {
@@ -394,7 +393,7 @@ fn strike<E>(
         let closed = host.reset_connections(of, heard_by);
         host.engine_mut().bite_often(fault, closed);
     }
-    let active = Strike {
+    let active = ActiveFault {
         fault,
         since: now,
         touched: touched.clone(),
@@ -419,14 +418,14 @@ fn strike<E>(
     Ok(())
 }
 
-/// The nodes that the targets stand for; none if one of them stands for nobody, for a run must not count as one with a fault
-/// of which a part was left out.
+/// Resolves the targets to nodes. Returns none if any target is empty, because a partly injected
+/// fault must not count as injected.
 fn aim_at_all<E>(host: &dyn Host<Error = E>, targets: &Targets, subject: Option<usize>) -> NodeSet {
     let mut each = targets.0.iter().map(|target| host.aim(&(*target).into(), subject));
     each.find(NodeSet::is_empty).unwrap_or_else(|| host.aim(targets, subject))
 }
 
-/// The pairs of groups that a fault of links stands between: the senders and the receivers.
+/// Returns the pairs of senders and receivers that a link fault affects.
 fn pairs<E>(
     host: &dyn Host<Error = E>,
     between: LinkSelector<'_>,
@@ -452,7 +451,7 @@ fn pairs<E>(
     pairs
 }
 
-/// Puts a policy on links, and says which nodes are the ends of them.
+/// Applies a policy to links, and returns their endpoints.
 fn put_rules<E>(
     host: &mut dyn Host<Error = E>,
     strike: u64,
@@ -473,12 +472,12 @@ fn put_rules<E>(
     touched
 }
 
-/// The time of a fault is over.
-fn relieve<E>(host: &mut dyn Host<Error = E>, strike: u64) -> Result<(), E> {
+/// Ends a fault.
+fn end_fault<E>(host: &mut dyn Host<Error = E>, strike: u64) -> Result<(), E> {
     let now = host.now();
     let engine = host.engine_mut();
     let Some(active) = engine.active.remove(&strike) else { return Ok(()) };
-    let Strike { fault, since, touched, struck, displaced } = active;
+    let ActiveFault { fault, since, touched, struck, displaced } = active;
     engine.ended[fault] = Some(now);
     let Fault { when, kind } = &engine.plan.faults[fault];
     if let FaultDuration::For(whole) = kind.lasting()
@@ -510,7 +509,7 @@ fn strobe<E>(host: &mut dyn Host<Error = E>, strike: u64) {
     let Some(active) = host.engine_mut().active.get_mut(&strike) else { return };
     let Some((_, NodeFault::ClockStrobes { by, every })) = active.struck else { return };
     active.displaced = !active.displaced;
-    let Strike { fault, struck, displaced, .. } = active.clone();
+    let ActiveFault { fault, struck, displaced, .. } = active.clone();
     let Some((struck, _)) = struck else { return };
     let by = if displaced { by } else { by.reversed() };
     for slot in struck.slots() {
@@ -519,12 +518,13 @@ fn strobe<E>(host: &mut dyn Host<Error = E>, strike: u64) {
     host.later(host.now() + every, ScheduledAction::Strobe { strike });
 }
 
-/// All faults end, but for those that last for ever.
+/// Ends all faults that are not permanent.
 fn heal<E>(host: &mut dyn Host<Error = E>) -> Result<(), E> {
     let engine = host.engine_mut();
     engine.healed = true;
     let plan = engine.plan.clone();
-    let ends = |strike: &Strike| plan.faults[strike.fault].kind.lasting() != FaultDuration::ForEver;
+    let ends =
+        |strike: &ActiveFault| plan.faults[strike.fault].kind.lasting() != FaultDuration::ForEver;
     let over: Vec<u64> = engine
         .active
         .iter()
@@ -532,7 +532,7 @@ fn heal<E>(host: &mut dyn Host<Error = E>) -> Result<(), E> {
         .map(|(number, _)| *number)
         .collect();
     for strike in over {
-        relieve(host, strike)?;
+        end_fault(host, strike)?;
     }
     let storage = host.engine().nodes - 1;
     host.report(storage, HostEvent::Healed);

@@ -172,7 +172,7 @@ impl Links {
                     }
                     doubled
                 }
-                // What is a renewal is known to whoever sends it, see `renewal_losses`.
+                // Only the sender knows which messages are renewals; see `renewal_losses`.
                 LinkFault::RenewalLoss => false,
                 LinkFault::Delay(by) => {
                     delay += by.sample(&mut rule.chance);

@@ -28,20 +28,20 @@ pub struct ServerLoad {
     pub longest_line: usize,
 }
 
-/// A server that needs time, and the line before it.
+/// A server with a service time, and its queue.
 #[derive(Debug)]
 pub(crate) struct Station {
-    /// The chance of how long a message takes.
+    /// The random number stream of service times.
     pub(crate) chance: Chance,
     load: ServerLoad,
     busy_since: Option<Time>,
     /// The time for which it was busy in each second.
     busy: Vec<Duration>,
-    /// The moment up to which the line was measured.
+    /// The time up to which the queue has been measured.
     seen: Time,
-    /// The lengths of the line, each times how long it was so, in nanoseconds.
+    /// The integral of the queue length over time, in nanoseconds.
     lengths: u128,
-    /// The times that messages stood in line, in nanoseconds.
+    /// The total time that messages were queued, in nanoseconds.
     waits: u128,
 }
 
@@ -58,14 +58,14 @@ impl Station {
         }
     }
 
-    /// The line has had this length up to now.
+    /// Records that the queue has had this length until now.
     pub(crate) fn measure(&mut self, now: Time, length: usize) {
         self.lengths += now.since(self.seen).as_nanos() * length as u128;
         self.seen = now;
         self.load.longest_line = self.load.longest_line.max(length);
     }
 
-    /// A message that arrived at this moment leaves the line.
+    /// Records that a message with this arrival time leaves the queue.
     pub(crate) fn leaves(&mut self, now: Time, arrived: Time) {
         self.waits += now.since(arrived).as_nanos();
     }
@@ -75,7 +75,7 @@ impl Station {
         self.load.messages += 1;
     }
 
-    /// The server begins a step, or goes on with one.
+    /// Records that the server begins or resumes a step.
     pub(crate) fn begins(&mut self, now: Time) {
         self.busy_since.get_or_insert(now);
     }
@@ -94,7 +94,7 @@ impl Station {
         &self.busy
     }
 
-    /// The run is over, and so many messages still stand in line, which arrived at these moments.
+    /// Ends the measurement, given the arrival times of the messages that are still queued.
     ///
     /// # Panics
     ///
@@ -126,7 +126,8 @@ mod tests {
         Station::new(ServerId(1).into(), 1)
     }
 
-    /// Two messages stand in line from 10 and 20 on; the first leaves it at 50, the other never.
+    /// Two messages arrive at 10 and 20. The first leaves the queue at 50, and the second never
+    /// does.
     fn two_in_line() -> Station {
         let mut station = station();
         station.measure(Time(10), 0);
@@ -137,14 +138,14 @@ mod tests {
     }
 
     #[test]
-    fn lengths_and_waits_add_up_to_the_same() {
+    fn queue_lengths_and_waits_satisfy_littles_law() {
         let load = two_in_line().finish(Time(100), [Time(20)].into_iter());
         assert_eq!((load.waited, load.longest_line), (Duration::from_nanos(40 + 80), 2));
     }
 
     #[test]
     #[should_panic(expected = "Little's law")]
-    fn a_message_that_vanishes_from_the_line_breaks_the_law() {
+    fn a_message_dropped_from_the_queue_violates_littles_law() {
         two_in_line().finish(Time(100), [].into_iter());
     }
 

@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wait_falls_into_its_seconds() {
+    fn a_wait_is_split_across_the_seconds_that_it_spans() {
         let served = waited(500, 2_000);
         let half = WaitCounts { waited: 500, served: 500 };
         assert_eq!(served.seconds, [half, WaitCounts { waited: 1000, served: 1000 }]);
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn after_an_hour_everything_falls_into_one_second() {
+    fn times_after_an_hour_share_the_last_bucket() {
         let mut measures = waited(3_599_000, 3_602_000);
         measures.wait_ended(Time(10_000 * SECOND), Time(10_001 * SECOND), false, BOUND);
         assert_eq!(measures.seconds.len(), 3_601);
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn any_number_of_durations_takes_little_room() {
+    fn many_durations_use_bounded_memory() {
         let mut durations = Durations::default();
         for length in 0..1_000_000_u64 {
             durations.add(Duration::from_nanos(length * 15_000));

@@ -30,7 +30,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_slip_of_the_finger_finds_its_name() {
+    fn a_typo_gets_the_closest_name_as_a_suggestion() {
         let known = ["holder", "leader", "storage"];
         assert_eq!(nearest("holdre", known), Some("holder"));
         assert_eq!(nearest("lead", known), Some("leader"));

@@ -35,8 +35,7 @@ impl NodeSet {
         self.0[slot] = true;
     }
 
-    /// Adds the servers that are among the chosen, or those that are not; nobody if nobody was
-    /// chosen.
+    /// Adds the chosen servers, or the other servers. Adds none if none was chosen.
     pub(crate) fn add_servers(&mut self, chosen: &[bool], among: bool) {
         if chosen.contains(&true) {
             for (member, chosen) in self.0.iter_mut().zip(chosen) {

@@ -24,7 +24,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
-/// The moment from which an open workload is measured as it goes on for ever.
+/// The time from which an open workload is taken to be in its steady state.
 const SETTLED: Time = Time(2_000_000_000);
 
 /// The current holders and waiters, oldest first.
@@ -53,7 +53,7 @@ impl Roles {
         self.held.keys().copied()
     }
 
-    /// Tells if any client holds, and if any client waits.
+    /// Returns whether any client holds a lock, and whether any client waits.
     fn any(&self) -> (bool, bool) {
         (!self.held.is_empty(), !self.waits.is_empty())
     }
@@ -112,11 +112,11 @@ pub struct Observer {
     sections: Vec<SectionState>,
     /// The arrivals of the sections that have not begun, for each client of an open workload.
     arrivals: Vec<VecDeque<Time>>,
-    /// Tells of each client of an open workload if it was ever granted a lock.
+    /// Whether each client of an open workload was ever granted a lock.
     settled: Vec<bool>,
     /// For each of them, true from the beginning of a section to its first grant.
     begun: Vec<bool>,
-    /// The locks that clients of an open workload give back and have no answer about.
+    /// The pending releases of an open workload's clients.
     releasing: BTreeMap<(ClientId, LockId), Time>,
     updates: UpdateCounter,
     bound: Duration,

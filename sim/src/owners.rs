@@ -4,22 +4,22 @@ use locklab_core::account::Account;
 use locklab_core::contract::{Event, LeaseEvent, ServerView};
 use locklab_core::id::{ClientId, LockId, Owner};
 
-/// Up to so many locks the account of all of them is looked at after every step of a server;
-/// with more, of those that the step reports, and of all at every [`LOOKS_EVERY`]-th step.
-const LOOKS_ALWAYS: u32 = 4;
+/// With up to this many locks, all owners are checked after every server step. With more, a step
+/// checks the locks that it reports, and every [`CHECK_INTERVAL`]-th step checks all.
+const MAX_LOCKS_ALWAYS_CHECKED: u32 = 4;
 
 /// The number of steps between two looks at the account of all locks, when there are many.
-const LOOKS_EVERY: u64 = 1024;
+const CHECK_INTERVAL: u64 = 1024;
 
-/// The cost of such a look that a step bears, at the most. An account may ask each server what it
-/// thinks of each other one, for each lock.
+/// The maximum amortised cost of that check per step. For each lock, it may query each server's
+/// view of every other server.
 const COST_OF_A_STEP: u64 = 64;
 
 /// Tracks server-side ownership, and reports its changes.
 #[derive(Debug, Default)]
 pub struct OwnerTracker {
     account: Account,
-    /// The event that a server tells of a lease while faults strike at it.
+    /// The lease event that a server is reporting while the faults that it triggers are injected.
     told: Option<LeaseEvent>,
 }
 
@@ -28,7 +28,8 @@ impl OwnerTracker {
     /// changed without a report.
     pub fn is_due(locks: u32, servers: usize, step: u64) -> bool {
         let cost = u64::from(locks) * (servers * servers) as u64;
-        locks <= LOOKS_ALWAYS || step.is_multiple_of(LOOKS_EVERY.max(cost / COST_OF_A_STEP))
+        locks <= MAX_LOCKS_ALWAYS_CHECKED
+            || step.is_multiple_of(CHECK_INTERVAL.max(cost / COST_OF_A_STEP))
     }
 
     /// Records the lease event that a server is reporting, or `None` when it has finished.
@@ -78,7 +79,7 @@ impl OwnerTracker {
     }
 }
 
-/// Tells if the lease of an owner ran out on a server, by what was told or is still to be told.
+/// Returns true if a server has reported, or is about to report, that an owner's lease expired.
 fn ran_out(
     told: Option<LeaseEvent>,
     is_pending: impl Fn(&Event) -> bool,

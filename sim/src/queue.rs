@@ -15,11 +15,10 @@ use std::num::NonZeroU64;
 /// The width of a bucket is two to this power, in nanoseconds.
 const WIDTH_POWER: u32 = 18;
 
-/// The number of buckets of the wheel: a bit for each makes as many words as a word has bits.
+/// The number of buckets. Their bitmap has 64 words, so one more word can index the nonempty ones.
 const BUCKETS: u64 = 64 * 64;
 
-/// The moment, the place in the order of arrival, and the place in the slab. Reversed, so that the
-/// largest of a heap is the next.
+/// The time, the insertion order and the slot. It is reversed, so that a max-heap yields the earliest.
 type Key = Reverse<(Time, u64, u32)>;
 
 /// A position in insertion order.
@@ -99,7 +98,7 @@ impl<T> Queue<T> {
     }
 }
 
-/// The order of the slots, whatever is in them.
+/// The order of the slots, independent of their contents.
 #[derive(Clone, Debug)]
 struct Wheel {
     /// The things that happen in the bucket at hand, and those that were put in for a moment before
@@ -207,7 +206,7 @@ mod tests {
     use crate::chance::Chance;
 
     #[test]
-    fn order_is_time_then_arrival() {
+    fn events_are_ordered_by_time_and_then_by_insertion() {
         let mut queue = Queue::default();
         for (at, name) in [(5, 'd'), (1, 'a'), (5, 'e'), (1, 'b'), (2, 'c')] {
             queue.push(Time(at), name);
@@ -217,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_put_in_late_keeps_its_place() {
+    fn an_event_pushed_at_a_reserved_position_keeps_that_order() {
         let mut queue = Queue::default();
         queue.push(Time(5), 'b');
         let place = queue.take_place();

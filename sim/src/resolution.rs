@@ -4,7 +4,7 @@ use locklab_core::time::Time;
 
 pub(crate) const SECOND: u64 = 1_000_000_000;
 
-/// The last second that is told from those after it: a simulated hour.
+/// The last second that is recorded separately: one simulated hour.
 pub(crate) const LAST_SECOND: u64 = 3_600;
 
 /// Returns the per-second bucket of this time.
@@ -25,7 +25,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rounded_duration_is_at_most_a_thirty_second_more() {
+    fn rounding_adds_at_most_one_part_in_32() {
         for nanos in [0, 1, 63, 64, 65, 999, 1_000_003, 14_999_999_999, u64::MAX] {
             let rounded = rounded(nanos);
             assert!(rounded >= nanos && rounded - nanos <= nanos / 32, "{nanos} to {rounded}");

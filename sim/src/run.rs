@@ -94,7 +94,7 @@ impl Simulator {
 
     /// See [`run`].
     pub fn run(&self, plan: &Plan, seed: u64, record: Recording<'_>) -> RunOutcome {
-        self.played(plan, seed, record, Chances::Drawn).0
+        self.played(plan, seed, record, DecisionSource::Drawn).0
     }
 
     /// See [`write_down`].
@@ -104,12 +104,12 @@ impl Simulator {
         seed: u64,
         record: Recording<'_>,
     ) -> (RunOutcome, Schedule) {
-        self.played(plan, seed, record, Chances::WrittenDown)
+        self.played(plan, seed, record, DecisionSource::WrittenDown)
     }
 
     /// See [`play`].
     pub fn play(&self, plan: &Plan, schedule: &Schedule, record: Recording<'_>) -> RunOutcome {
-        self.played(plan, 0, record, Chances::Scheduled(schedule.clone())).0
+        self.played(plan, 0, record, DecisionSource::Scheduled(schedule.clone())).0
     }
 
     /// Returns the kinds of steps that [`run`](Self::run) takes in this period.
@@ -133,13 +133,13 @@ impl Simulator {
         ended(std::thread::spawn(move || runtime::enter(explore)))
     }
 
-    /// Plays a run, and hands on what is told of it.
+    /// Executes a run, and forwards its trace.
     fn played(
         &self,
         plan: &Plan,
         seed: u64,
         record: Recording<'_>,
-        chances: Chances,
+        chances: DecisionSource,
     ) -> (RunOutcome, Schedule) {
         match record {
             Recording::Nothing => ended(self.spawn(plan, seed, None, chances)),
@@ -147,7 +147,7 @@ impl Simulator {
             Recording::Told(listener) => {
                 let (trace, heard) = Trace::heard();
                 let run = self.spawn(plan, seed, Some(trace), chances);
-                // The loop takes the channel with it, by which the run knows that nobody listens.
+                // The loop owns the receiver, so the run notices when the loop ends.
                 for event in heard.into_iter().flatten() {
                     if listener(event).is_break() {
                         break;
@@ -158,21 +158,21 @@ impl Simulator {
         }
     }
 
-    /// Begins a run on a thread of its own.
+    /// Starts a run on a new thread.
     fn spawn(
         &self,
         plan: &Plan,
         seed: u64,
         trace: Option<Trace>,
-        chances: Chances,
+        chances: DecisionSource,
     ) -> JoinHandle<(RunOutcome, Schedule)> {
         let (lock, plan) = (self.0.clone(), Arc::new(plan.clone()));
         let play = move |follower| {
             let world = World::new(&*lock, plan, seed, trace);
             match chances {
-                Chances::Drawn => world,
-                Chances::WrittenDown => world.written_down(),
-                Chances::Scheduled(schedule) => world.by_schedule(schedule),
+                DecisionSource::Drawn => world,
+                DecisionSource::WrittenDown => world.recording(),
+                DecisionSource::Scheduled(schedule) => world.by_schedule(schedule),
             }
             .play(follower)
         };
@@ -180,8 +180,8 @@ impl Simulator {
     }
 }
 
-/// The way in which a run comes by what chance decides.
-enum Chances {
+/// The source of a run's random decisions.
+enum DecisionSource {
     Drawn,
     WrittenDown,
     Scheduled(Schedule),
@@ -200,7 +200,7 @@ mod tests {
     use locklab_protocols::locks::ttl::{Policy, Ttl};
     use std::time::Duration;
 
-    /// Faults that draw chance for each message.
+    /// Returns faults that draw a random number for each message.
     fn by_chance() -> Plan {
         let lasting = FaultDuration::For(Duration::from_secs(20));
         let (all, percent) = (Targets::default, 30);
@@ -214,15 +214,14 @@ mod tests {
         Plan { faults: kinds.map(fault).to_vec(), ..Plan::default() }
     }
 
-    /// A run that is played from a schedule asks no generator, so a change of how chance is drawn,
-    /// of what it is drawn for, or of the vocabulary of faults, which is part of what the streams
-    /// of chance are named by, does not change it: here, another seed.
+    /// A replay uses no generator. It is therefore unaffected by changes to sampling, or to the
+    /// fault names that seed the streams. Another seed stands in for such a change here.
     #[test]
-    fn a_schedule_is_played_without_any_chance() {
+    fn a_replayed_schedule_does_not_depend_on_the_seed() {
         let (lock, plan) = (Ttl::with(Policy::Watchdog), by_chance());
         let (written, schedule) = write_down(&lock, &plan, 7, Recording::Nothing);
         let with_seed = |seed| {
-            let chances = Chances::Scheduled(schedule.clone());
+            let chances = DecisionSource::Scheduled(schedule.clone());
             Simulator::new(lock).played(&plan, seed, Recording::Nothing, chances).0.hash
         };
         assert_eq!(with_seed(0), written.hash);

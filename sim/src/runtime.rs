@@ -39,7 +39,7 @@ mod madsim_runtime {
         }
     }
 
-    /// Does this inside a runtime of its own.
+    /// Runs the function in a new runtime.
     pub(crate) fn enter<T>(play: impl FnOnce(Follower) -> T) -> T {
         // The seed is fixed, because a replay from a schedule does not know the run's seed.
         let runtime = madsim::runtime::Runtime::with_seed_and_config(0, madsim::Config::default());

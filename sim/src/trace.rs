@@ -43,7 +43,7 @@ impl Trace {
         (Self { events: Vec::with_capacity(BATCH), listener: Some(listener) }, heard)
     }
 
-    /// Takes the next event. Returns false if nobody listens any more.
+    /// Adds an event. Returns false if the receiver is gone.
     pub(crate) fn push(&mut self, event: TraceEntry) -> bool {
         self.events.push(event);
         match &self.listener {
@@ -59,7 +59,7 @@ impl Trace {
     pub(crate) fn finish(self) -> Vec<TraceEntry> {
         match self.listener {
             Some(listener) => {
-                // If nobody listens any more, nobody misses it.
+                // The receiver may be gone.
                 let _unheard = listener.send(self.events);
                 Vec::new()
             }
@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_gist_of_a_message_is_its_names() {
+    fn a_message_summary_keeps_only_variant_names() {
         let read = "Storage(Request(Request { number: 1, operation: Read }))";
         assert_eq!(gist(read), "Request Read");
         let write = "Storage(Request(Request { operation: Write { based_on: Version(3) } }))";

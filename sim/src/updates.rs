@@ -50,12 +50,12 @@ mod tests {
     }
 
     #[test]
-    fn what_builds_on_each_other_is_not_lost() {
+    fn writes_based_on_the_latest_version_lose_no_update() {
         assert_eq!(count(&[(1, 0, 1), (2, 0, 1), (1, 1, 2)]), Updates { made: 3, lost: 0 });
     }
 
     #[test]
-    fn a_write_loses_all_that_its_writer_had_not_seen_and_each_once() {
+    fn a_stale_write_loses_each_unseen_update_once() {
         assert_eq!(count(&[(1, 0, 1), (1, 1, 2), (1, 0, 3)]), Updates { made: 3, lost: 2 });
         let again = [(1, 0, 1), (1, 1, 2), (1, 0, 3), (1, 0, 4), (2, 0, 1), (2, 0, 2)];
         assert_eq!(count(&again), Updates { made: 6, lost: 4 });

@@ -53,11 +53,11 @@ use std::sync::Arc;
 /// The things that wait in the queue.
 #[derive(Debug)]
 enum Next {
-    /// A message arrives, unless its link was cut while it was on its way.
+    /// A message arrives, unless its link was cut while it was in flight.
     Arrival { from: usize, to: usize, body: MessageHandle, sent: Time, cut: bool },
     /// A timer is due, if it is still the one that was armed then.
     Due { slot: usize, timer: TimerHandle, generation: u64 },
-    /// The wait of a node is over, if it is still the same one.
+    /// A node's wait ends, unless this generation is stale.
     Wake { slot: usize, generation: u64 },
     /// Something that has to do with faults is due.
     Fault(ScheduledAction),
@@ -134,12 +134,12 @@ impl World {
         }
     }
 
-    /// The same, and what chance decides is written down.
-    pub(crate) fn written_down(self) -> Self {
+    /// Records the run's random decisions.
+    pub(crate) fn recording(self) -> Self {
         self.with_script(Schedule::default(), false)
     }
 
-    /// The same, but chance decides nothing: the schedule does.
+    /// Takes the run's decisions from a schedule instead of its generators.
     pub(crate) fn by_schedule(self, schedule: Schedule) -> Self {
         self.with_script(schedule, true)
     }
@@ -150,8 +150,8 @@ impl World {
         self
     }
 
-    /// Plays the run to its end, and gives back the schedule that was written or read, if any.
-    /// The clock of the runtime is told of every moment before it happens.
+    /// Runs to the end, and returns the recorded or replayed schedule, if any. The runtime's clock
+    /// is advanced before each event.
     pub(crate) fn play(mut self, mut follower: Follower) -> (RunOutcome, Schedule) {
         let spent = self.run_until(&mut follower);
         let bites = self.faults.bites();
@@ -200,13 +200,12 @@ impl World {
             return Some(EarlyEnd::Stopped);
         }
         let waiting = self.queue.waiting();
-        let is_time = budget.is_time_to_look(waiting);
+        let is_time = budget.is_measurement_due(waiting);
         budget.spent().or_else(|| is_time.then(|| budget.look(self.memory(), waiting))?)
     }
 
-    /// The memory of the run in bytes, roughly: nodes with their disks, what waits on its way or at
-    /// nodes that stand still, and what is known of the history. What is written down for people is
-    /// not counted, for whether it is changes nothing in a run.
+    /// Estimates the run's memory in bytes: nodes and disks, messages in flight or at paused nodes,
+    /// and the history. The trace is excluded, because recording it must not change the run.
     fn memory(&self) -> u64 {
         let withheld = self.nodes.iter().map(|node| node.withheld_messages.len()).sum::<usize>();
         let content = memory_fed(|hasher| {
@@ -216,7 +215,7 @@ impl World {
         frame(self.nodes.len(), self.queue.waiting() + withheld) + content + self.observer.memory()
     }
 
-    /// The messages that are on their way, or wait at nodes.
+    /// Iterates over the messages that are in flight or queued at nodes.
     fn messages(&self) -> impl Iterator<Item = &MessageHandle> {
         let travelling = self.queue.iter().filter_map(|next| match next {
             Next::Arrival { body, .. } => Some(body),
@@ -295,7 +294,7 @@ impl World {
         slot < self.servers
     }
 
-    /// Reports something about a node; faults that wait for it strike at once.
+    /// Reports an event of a node, and immediately injects the faults that wait for it.
     fn observe(&mut self, slot: usize, event: Event) {
         let node = self.nodes[slot].id;
         let trigger = event.trigger();

@@ -52,8 +52,8 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         (self.observers.intern(observer), goals)
     }
 
-    /// Says if it matters for the looks of a step how the servers are.
-    pub(super) fn looks_at_servers(&self, transition: u32) -> bool {
+    /// Returns true if the observations of a step depend on the servers' states.
+    pub(super) fn observes_servers(&self, transition: u32) -> bool {
         matches!(self.nodes[usize::from(self.get(transition).slot)], NodeId::Server(_))
     }
 
@@ -61,7 +61,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
     fn observation_key(&self, state: &SystemState<T::Slot>, number: u32) -> Option<ObservationKey> {
         let transition = self.get(number);
         let slot = usize::from(transition.slot);
-        let server = self.looks_at_servers(number);
+        let server = self.observes_servers(number);
         let still = if server {
             transition.after == state.nodes[slot]
         } else {
@@ -82,7 +82,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         Some((u64::from(state.observer) << 32 | u64::from(number), others))
     }
 
-    /// Tells everything that there was to see of a step.
+    /// Reports all observations of a step.
     pub(crate) fn tell(
         &self,
         state: &SystemState<T::Slot>,
@@ -94,7 +94,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         }
     }
 
-    /// The state of the observer, in full; `told` hears every observation.
+    /// Returns the full state of the observer, and passes each observation to `told`.
     fn observer(
         &self,
         (before, others): ObservationKey,

@@ -10,10 +10,13 @@ use crate::timing::Timing;
 use locklab_core::contract::Protocol;
 
 impl<P: Protocol, T: Timing<P>> Expander<P, T> {
-    /// Records the images of the state in which a search begins. The first of these is that state; each
-    /// other one is where it would begin if nodes had changed places as the permutation of the same
-    /// number says.
-    pub(crate) fn pair_beginnings(&self, symmetry: &Symmetry, beginnings: &[SystemState<T::Slot>]) {
+    /// Records the images of the initial state. The first is that state itself, and each other one
+    /// is its image under the permutation with the same index.
+    pub(crate) fn pair_initial_states(
+        &self,
+        symmetry: &Symmetry,
+        beginnings: &[SystemState<T::Slot>],
+    ) {
         let permutations = symmetry.permutations();
         for slot in 0..self.nodes.len() {
             let counterpart = |(begun, places): (&SystemState<T::Slot>, &[u8; MOST_NODES])| {
@@ -228,7 +231,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         let observer = symmetry.observers.get(permutation, (before >> 32) as u32)?;
         let transition = symmetry.transitions.get(permutation, before as u32)?;
         let count = self.config.setting.protocol.servers();
-        if count < 2 || !self.looks_at_servers(before as u32) {
+        if count < 2 || !self.observes_servers(before as u32) {
             return Some((u64::from(observer) << 32 | u64::from(transition), 0));
         }
         let mut permuted = [0; MOST_NODES];

@@ -57,7 +57,7 @@ pub(super) enum Source {
     Straggler(usize),
 }
 
-/// What becomes of a delivered request.
+/// The outcome of a delivered request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Fate {
     Replied,

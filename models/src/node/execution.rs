@@ -23,8 +23,8 @@ pub(crate) struct Execution<P: Protocol> {
 }
 
 impl<P: Protocol> Execution<P> {
-    /// Returns true if the same came of both, whatever was drawn.
-    fn is_like(&self, other: &Self) -> bool {
+    /// Returns true if both have the same result, regardless of their draws.
+    fn has_same_result(&self, other: &Self) -> bool {
         (&self.part, &self.effects, self.searched, self.fired)
             == (&other.part, &other.effects, other.searched, other.fired)
     }
@@ -65,7 +65,7 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
                     .collect(),
                 _ => Vec::new(),
             };
-            // Whatever is answered, often the same comes of it.
+            // Different draws often have the same result.
             let others = open.len();
             for answer in answers.into_iter().rev() {
                 let mut run = run.clone();
@@ -73,7 +73,7 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
                     run.draws.push((run.searched - 1, draw));
                 }
                 let run = self.stepped(node, run, answer);
-                if !open[others..].iter().any(|other| other.is_like(&run)) {
+                if !open[others..].iter().any(|other| other.has_same_result(&run)) {
                     open.push(run);
                 }
             }

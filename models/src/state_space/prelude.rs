@@ -18,8 +18,8 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         let observer = ObserverState::new(&setting.protocol, watch);
         let mut state = SystemState::empty(self.expander().observers.intern(observer));
         for (slot, node) in self.nodes().iter().enumerate() {
-            let unborn = self.expander().stepper().unborn(*node);
-            state.nodes[slot] = self.expander().locals.intern(unborn);
+            let before_start = self.expander().stepper().before_start(*node);
+            state.nodes[slot] = self.expander().locals.intern(before_start);
         }
         for slot in 0..self.nodes().len() {
             // Unlike a restart, the first start overtakes no message.
@@ -29,7 +29,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         state
     }
 
-    /// The actions of the prelude, to be told.
+    /// Returns the actions of the prelude, for a story.
     pub(crate) fn prelude(&self) -> Vec<SystemAction> {
         self.after_prelude(None).1
     }
@@ -38,7 +38,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
     ///
     /// # Panics
     ///
-    /// If one of the steps cannot happen where it stands.
+    /// If a step is not enabled in its state.
     pub(crate) fn after_prelude(
         &self,
         places: Option<&Permutation>,
@@ -58,7 +58,8 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         (SystemState { used: Used::default(), ..state }, actions)
     }
 
-    /// The cause of the next move in a step of the prelude, after so many; `None` if the step is over.
+    /// Returns the cause of the next move in a step of the prelude, after this many moves; `None`
+    /// if the step is complete.
     fn cause_of(
         &self,
         state: &SystemState<T::Slot>,

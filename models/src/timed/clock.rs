@@ -20,7 +20,7 @@ pub struct Timed<P: Protocol> {
     pub(super) protocol: &'static str,
     /// The bounds of clocks, pauses and delays.
     pub(super) times: TimeBounds,
-    /// Says if a timer is measured.
+    /// Returns true if a timer is measured.
     pub(super) is_measured: MeasuredTimerPredicate<P>,
 }
 
@@ -36,9 +36,9 @@ enum Pause {
     /// It runs.
     #[default]
     Running,
-    /// It stands still, for at most so many half ticks from now on.
+    /// The node is paused, for at most this many more half ticks.
     Paused(u16),
-    /// It has just stood still: what is due must happen before it may do so again.
+    /// The node has just resumed. Its due events must happen before it can pause again.
     Resumed,
 }
 
@@ -89,7 +89,7 @@ impl<P: Protocol> Timing<P> for Timed<P> {
                 Span::from(Duration::from_nanos(reading.0 - ALWAYS.0))
             }
         };
-        // Servers may stand still for as long as they like.
+        // Servers may pause indefinitely.
         let must = matches!(arming.node, NodeId::Client(_));
         clock.measured.insert(timer.clone(), window(&self.times, span, must));
         true
@@ -106,7 +106,7 @@ impl<P: Protocol> Timing<P> for Timed<P> {
 
     fn permits(&self, clock: &Self::Clock) -> AllowedMoves {
         let may_resume = match clock.pause {
-            // Not to have stood still at all is as if it had not begun to.
+            // A pause in which no time has passed is the same as no pause.
             Pause::Paused(left) => left < pause_halves(&self.times),
             Pause::Running | Pause::Resumed => false,
         };
@@ -142,7 +142,7 @@ impl<P: Protocol> Timing<P> for Timed<P> {
 }
 
 impl<T: Ord> NodeClock<T> {
-    /// Says if a timer must fire before time passes.
+    /// Returns true if a timer must fire before time passes.
     fn is_due(&self) -> bool {
         self.measured.values().any(|window| window.latest == 0)
     }

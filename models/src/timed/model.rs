@@ -14,8 +14,8 @@ impl<P: Protocol> TimedModel<P> {
     ///
     /// # Panics
     ///
-    /// If it has more nodes than a state has room for, if links keep an order, if a clock may stand
-    /// still, or if messages take longer than they may.
+    /// If there are more nodes than a state can hold, if links are ordered, if a clock can stop, or
+    /// if message delays exceed their limit.
     pub fn new(config: TimedConfig<P>) -> Self {
         let TimedConfig { untimed, times, is_measured } = config;
         assert!(times.rate_percent < 100, "the drift of a stopped clock is unbounded");

@@ -15,11 +15,11 @@ pub struct TimedStep {
     pub step: StoryStep,
 }
 
-/// Tells the way that these actions take from the beginning.
+/// Describes the path that these actions take from the initial state.
 ///
 /// # Panics
 ///
-/// If one of them cannot happen where it stands.
+/// If an action is not enabled in its state.
 pub fn tell<P: Protocol>(model: &TimedModel<P>, way: &[SystemAction]) -> Vec<TimedStep> {
     let half = model.times().tick / 2;
     let steps = tell_with_time(model, way).into_iter();

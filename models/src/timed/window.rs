@@ -64,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn a_true_clock_leaves_no_choice() {
+    fn without_drift_a_timer_has_one_firing_time() {
         let window = window(&times(0), Duration::from_secs(8).into(), true);
         assert_eq!(window, Window { earliest: 16, latest: 16 });
     }
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn what_need_not_happen_need_never() {
+    fn an_optional_timer_never_gets_a_deadline() {
         let mut window = window(&times(0), Duration::from_secs(1).into(), false);
         for _ in 0..5 {
             window = window.sooner();

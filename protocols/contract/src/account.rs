@@ -80,7 +80,7 @@ impl Account {
         report: &mut dyn FnMut(Event),
     ) {
         if servers.servers() == 0 {
-            return self.hear_peer(told, report);
+            return self.on_peer_event(told, report);
         }
         if let LeaseEvent::Granted { lock, owner, .. } = told {
             let is_over_at_once = servers.semantics().lease_precedes_grant
@@ -111,7 +111,7 @@ impl Account {
     }
 
     /// Updates the account of a lock without servers by what a peer reports.
-    fn hear_peer(&mut self, told: LeaseEvent, report: &mut dyn FnMut(Event)) {
+    fn on_peer_event(&mut self, told: LeaseEvent, report: &mut dyn FnMut(Event)) {
         let (lock, owner) = match told {
             LeaseEvent::Granted { lock, owner, .. } => {
                 let owners = self.owners.entry(lock).or_default();
@@ -128,7 +128,7 @@ impl Account {
                 (lock, owner)
             }
         };
-        self.strike_out(lock, owner, report);
+        self.remove_owner(lock, owner, report);
     }
 
     /// Removes a crashed client from the owners of its locks, if the lock has no servers.
@@ -149,11 +149,11 @@ impl Account {
         });
         for (lock, owner) in held.collect::<Vec<_>>() {
             report(Event::LeaseEnded { lock, owner });
-            self.strike_out(lock, owner, report);
+            self.remove_owner(lock, owner, report);
         }
     }
 
-    fn strike_out(&mut self, lock: LockId, owner: Owner, report: &mut dyn FnMut(Event)) {
+    fn remove_owner(&mut self, lock: LockId, owner: Owner, report: &mut dyn FnMut(Event)) {
         let Some(owners) = self.owners.get_mut(&lock) else { return };
         let before = owners.len();
         owners.retain(|known| *known != owner);

@@ -49,56 +49,106 @@
 //! use locklab_contract::prelude::*;
 //!
 //! #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-//! struct Toy;
-//! #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-//! enum Message { Ask(LockId, Owner), Grant(LockId, Token), Return(LockId, Owner) }
-//! #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-//! struct Server { owners: BTreeMap<LockId, Owner>, waiting: Vec<(LockId, Owner)>, grants: Token }
-//! #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-//! struct Client { me: Owner }
+//! enum Message {
+//!     Acquire(LockId, Owner),
+//!     Grant(LockId, Token),
+//!     Release(LockId, Owner),
+//! }
 //!
-//! impl Node for Server {
-//!     type Message = Message; type Timer = Never; type Disk = ();
-//!     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
-//!         match input {
-//!             Input::Message { body: Message::Ask(lock, owner), .. } => self.waiting.push((lock, owner)),
-//!             Input::Message { body: Message::Return(lock, owner), .. } =>
-//!                 if self.owners.get(&lock) == Some(&owner) { self.owners.remove(&lock); },
-//!             _ => {}
-//!         }
-//!         let (free, waiting) = self.waiting.drain(..).partition(|(lock, _)| !self.owners.contains_key(lock));
-//!         self.waiting = waiting;
-//!         for (lock, owner) in Vec::<(LockId, Owner)>::into_iter(free) {
-//!             if self.owners.contains_key(&lock) { self.waiting.push((lock, owner)); continue; }
-//!             self.owners.insert(lock, owner);
-//!             self.grants = self.grants.next();
-//!             fx.send(owner.client, Message::Grant(lock, self.grants));
+//! #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+//! struct Server {
+//!     /// The queue of each lock. Its first entry is the owner.
+//!     queues: BTreeMap<LockId, Vec<Owner>>,
+//!     last_token: Token,
+//! }
+//!
+//! impl Server {
+//!     fn owner(&self, lock: LockId) -> Option<Owner> {
+//!         self.queues.get(&lock)?.first().copied()
+//!     }
+//!
+//!     fn grant_to_first(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+//!         if let Some(owner) = self.owner(lock) {
+//!             self.last_token = self.last_token.next();
+//!             fx.send(owner.client, Message::Grant(lock, self.last_token));
 //!         }
 //!     }
 //! }
+//!
+//! impl Node for Server {
+//!     type Message = Message;
+//!     type Timer = Never;
+//!     type Disk = ();
+//!
+//!     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
+//!         let Input::Message { body, .. } = input else { return };
+//!         match body {
+//!             Message::Acquire(lock, owner) => {
+//!                 let queue = self.queues.entry(lock).or_default();
+//!                 queue.push(owner);
+//!                 if queue.len() == 1 {
+//!                     self.grant_to_first(lock, fx);
+//!                 }
+//!             }
+//!             Message::Release(lock, owner) if self.owner(lock) == Some(owner) => {
+//!                 self.queues.entry(lock).or_default().remove(0);
+//!                 self.grant_to_first(lock, fx);
+//!             }
+//!             _ => {}
+//!         }
+//!     }
+//! }
+//!
+//! #[derive(Clone, PartialEq, Eq, Hash, Debug)]
+//! struct Client {
+//!     me: Owner,
+//! }
+//!
 //! impl Node for Client {
-//!     type Message = Message; type Timer = Never; type Disk = ();
+//!     type Message = Message;
+//!     type Timer = Never;
+//!     type Disk = ();
+//!
 //!     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
 //!         match input {
 //!             Input::Started(incarnation) => self.me.incarnation = incarnation,
-//!             Input::Command(Command::Acquire { locks }) => fx.send(ServerId(1), Message::Ask(locks.only(), self.me)),
+//!             Input::Command(Command::Acquire { locks }) => {
+//!                 fx.send(ServerId(1), Message::Acquire(locks.only(), self.me));
+//!             }
+//!             Input::Message { body: Message::Grant(lock, token), .. } => {
+//!                 fx.notify(LockEvent::Granted { lock, token: Some(token) });
+//!             }
 //!             Input::Command(Command::Release { lock }) => {
-//!                 fx.send(ServerId(1), Message::Return(lock, self.me));
+//!                 fx.send(ServerId(1), Message::Release(lock, self.me));
 //!                 fx.notify(LockEvent::Released { lock, outcome: Completion::Done });
 //!             }
-//!             Input::Message { body: Message::Grant(lock, token), .. } =>
-//!                 fx.notify(LockEvent::Granted { lock, token: Some(token) }),
 //!             _ => {}
 //!         }
 //!     }
 //! }
+//!
+//! #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+//! struct Toy;
+//!
 //! impl Protocol for Toy {
-//!     type Message = Message; type Server = Server; type Client = Client;
-//!     fn name(&self) -> &'static str { "toy" }
-//!     fn server(&self, _: ServerId, _: &()) -> Server { Server::default() }
-//!     fn client(&self, id: ClientId, _: &()) -> Client { Client { me: Owner::first(id) } }
+//!     type Message = Message;
+//!     type Server = Server;
+//!     type Client = Client;
+//!
+//!     fn name(&self) -> &'static str {
+//!         "toy"
+//!     }
+//!
+//!     fn server(&self, _: ServerId, _: &()) -> Server {
+//!         Server::default()
+//!     }
+//!
+//!     fn client(&self, id: ClientId, _: &()) -> Client {
+//!         Client { me: Owner::first(id) }
+//!     }
+//!
 //!     fn owners(&self, servers: Servers<'_, Self>, lock: LockId) -> Vec<Owner> {
-//!         servers.live().filter_map(|(_, server)| server.owners.get(&lock).copied()).collect()
+//!         servers.live().filter_map(|(_, server)| server.owner(lock)).collect()
 //!     }
 //! }
 //! ```

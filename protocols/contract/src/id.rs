@@ -95,7 +95,7 @@ pub struct Owner {
 }
 
 impl fmt::Display for Owner {
-    /// Writes `c1` for the first life, `c1'2` for the second, and so on.
+    /// Writes `c1` for the first incarnation, `c1'2` for the second, and so on.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.incarnation.0 {
             0 | 1 => self.client.fmt(f),

@@ -122,15 +122,15 @@ impl Hasher for StableHasher {
 mod tests {
     use super::*;
 
-    /// If this changes, every trace hash that was ever written down is void.
+    /// A change here invalidates every recorded trace hash.
     #[test]
-    fn is_the_same_for_ever() {
+    fn hashes_match_their_pinned_values() {
         assert_eq!(StableHasher::hash_of(&(1_u8, 2_u64, "three")), 9_951_363_067_800_497_081);
     }
 
     /// Every width counts, of signed numbers all bits, and a wide one in both halves.
     #[test]
-    fn takes_every_kind_of_number() {
+    fn every_integer_type_can_be_hashed() {
         let wide = 0x0123_4567_89ab_cdef_0011_2233_4455_6677_u128;
         let halves = (0x0011_2233_4455_6677_u64, 0x0123_4567_89ab_cdef_u64);
         assert_eq!(StableHasher::hash_of(&wide), StableHasher::hash_of(&halves));
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn sees_the_order_and_the_width_of_a_stream() {
+    fn the_hash_depends_on_the_order_and_width_of_values() {
         assert_ne!(StableHasher::hash_of(&(1_u8, 2_u8)), StableHasher::hash_of(&(2_u8, 1_u8)));
         assert_ne!(StableHasher::hash_of(&[0_u8; 3]), StableHasher::hash_of(&[0_u8; 4]));
         assert_ne!(StableHasher::hash_of(&0_u8), StableHasher::hash_of(&(0_u8, 0_u8)));

@@ -108,8 +108,8 @@ pub struct StorageSession {
     unseen: BTreeSet<u64>,
 }
 
-/// So many numbers of requests that were given up are remembered at a time.
-const MOST_UNSEEN: u64 = 4096;
+/// The maximum number of skipped request numbers that are remembered.
+const MAX_UNSEEN: u64 = 4096;
 
 /// The age of a request, compared with the newest that was executed.
 enum Freshness {
@@ -131,8 +131,8 @@ impl StorageSession {
     fn executed(&mut self, number: u64, reply: StorageReply) {
         let last = self.last.map_or(0, |(last, _)| last);
         if number > last {
-            // Whoever leaps further has not given up that many requests.
-            self.unseen.extend((last + 1).max(number.saturating_sub(MOST_UNSEEN))..number);
+            // A client that skips more numbers cannot have abandoned that many requests.
+            self.unseen.extend((last + 1).max(number.saturating_sub(MAX_UNSEEN))..number);
             self.last = Some((number, reply));
         } else {
             self.unseen.remove(&number);
@@ -195,7 +195,7 @@ impl Storage {
     }
 
     /// Checks the token, raises the maximum and writes, in one step. A change of the resource is
-    /// durable before any node hears of it; other requests need not be remembered over a crash.
+    /// durable before any node is notified; other requests need not survive a crash.
     fn execute(&mut self, request: Request, fx: &mut Effects<Self>) {
         let Request { owner, number, lock, token, operation } = request;
         let before = self.resource(lock);

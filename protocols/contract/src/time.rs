@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_moves_both_ways_and_stops_at_its_ends() {
+    fn time_arithmetic_saturates_in_both_directions() {
         let second = Duration::from_secs(1);
         assert_eq!(Time(2_000_000_005) - second, Time(1_000_000_005));
         assert_eq!(Time(5) + second, Time(1_000_000_005));
@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_reads_as_seconds() {
+    fn a_time_is_displayed_in_seconds() {
         assert_eq!(Time(12_345_678_901).to_string(), "12.345 s");
     }
 }

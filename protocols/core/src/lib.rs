@@ -1,7 +1,7 @@
 //! The contract that a lock implements, and the checkers of its guarantees.
 //!
 //! This crate contains no lock, and everything in it is pure: no I/O, clock, randomness or async.
-//! Start with [`contract`], which has a complete lock in about forty lines. [`spec`] defines the
+//! Start with [`contract`], which has a short, complete lock. [`spec`] defines the
 //! guarantees and their monitors. [`system`] combines servers, clients, [applications](application)
 //! and the [storage] into one transition function, which the simulator and the model checker share.
 

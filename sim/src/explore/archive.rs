@@ -1,8 +1,8 @@
-//! The archive: how often runs were in each abstract state, and a way back to it.
+//! The archive: how often runs reached each abstract state, and a path back to it.
 //!
 //! # Design
 //!
-//! This is Go-Explore (Ecoffet et al., Nature 2021). The way back is a run and a time, and not a
+//! This is Go-Explore (Ecoffet et al., Nature 2021). The path back is a run and a time, and not a
 //! snapshot: a fault changes nothing before it, so the same seed leads to the same state. Returning
 //! costs a replay of a few simulated seconds. In exchange, an entry takes a few words, the monitors
 //! see the whole history, and every run is an ordinary scenario.
@@ -15,15 +15,15 @@ use hashbrown::HashTable;
 /// The cost of setting up a run, in steps.
 const BASE_COST: u64 = 1_000;
 
-/// A way back to a state.
+/// A path back to a state.
 #[derive(Clone, Copy, Debug)]
-struct Way {
+struct Path {
     /// The index of the run, in the order in which runs were added.
     run: usize,
     opening: Opening,
-    /// The expected number of steps of a run that takes this way and continues.
+    /// The expected number of steps of a run that takes this path and continues.
     cost: u64,
-    /// A random rank; a way with a lower one replaces this one.
+    /// A random rank; a path with a lower one replaces this one.
     rank: u64,
 }
 
@@ -34,7 +34,7 @@ struct Entry {
     /// The number of runs that visited it, and of their steps in it.
     runs: u64,
     steps: u64,
-    way: Way,
+    path: Path,
 }
 
 /// The states of one view.
@@ -52,27 +52,27 @@ pub struct Archive {
 }
 
 impl Archive {
-    /// Adds the states of the next run. Of the ways to a state, it favours short ones and those in
-    /// runs of a high `value`, which must not be zero.
+    /// Adds the states of the next run. Among the paths to a state, it favours short ones and those
+    /// in runs of a high `value`, which must not be zero.
     pub fn add(&mut self, visits: &Visits, value: u64) {
         let mut chance = Chance::new(visits.steps, &("archive", self.runs));
         for &Visit { view, state, count, opening, steps_before, .. } in &visits.all {
             let cost = BASE_COST + steps_before + visits.steps / 2;
             let rank = (chance.number() >> 44) * cost / value;
-            let way = Way { run: self.runs, opening, cost, rank };
+            let path = Path { run: self.runs, opening, cost, rank };
             let View { entries, positions } = &mut self.views[view];
             let position = *positions
                 .entry(state, |at| entries[*at].state == state, |at| entries[*at].state)
                 .or_insert(entries.len())
                 .get();
             if position == entries.len() {
-                entries.push(Entry { state, runs: 0, steps: 0, way });
+                entries.push(Entry { state, runs: 0, steps: 0, path });
             }
             let entry = &mut entries[position];
             entry.runs += 1;
             entry.steps += count;
-            if rank < entry.way.rank {
-                entry.way = way;
+            if rank < entry.path.rank {
+                entry.path = path;
             }
         }
         self.runs += 1;
@@ -84,13 +84,13 @@ impl Archive {
     /// attractive as it is explored.
     pub fn choose(&self, chance: &mut Chance) -> Option<(usize, Opening)> {
         let entries = &self.views[chance.below(VIEWS as u64) as usize].entries;
-        let weight = |Entry { runs, way, .. }: &Entry| {
-            ((1 << 52) / (runs * way.cost)).isqrt() * way.opening.importance()
+        let weight = |Entry { runs, path, .. }: &Entry| {
+            ((1 << 52) / (runs * path.cost)).isqrt() * path.opening.importance()
         };
         let mut left = chance.below(entries.iter().map(weight).sum());
         let is_chosen =
             |entry: &&Entry| left.checked_sub(weight(entry)).map(|it| left = it).is_none();
-        entries.iter().find(is_chosen).map(|entry| (entry.way.run, entry.way.opening))
+        entries.iter().find(is_chosen).map(|entry| (entry.path.run, entry.path.opening))
     }
 
     pub(super) fn runs(&self) -> u64 {
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn most_returns_go_to_the_rare_state() {
+    fn a_rare_state_is_revisited_most_often() {
         let (archive, mut chance) = (archive(), Chance::new(1, &"test"));
         assert_eq!(Archive::default().choose(&mut chance), None);
         let ways = (0..1_000).filter_map(|_| archive.choose(&mut chance));

@@ -94,8 +94,8 @@ pub enum PartitionShape {
 }
 
 impl NodeFault {
-    /// By how much the wall clock is off while it lasts, beside what it counts wrong. A strobe sets
-    /// it wrong and right in turn; `displaced` says that it is wrong at the moment.
+    /// Returns the offset of the wall clock during the fault, without its drift. A strobe
+    /// alternates between a wrong and the correct time, and `displaced` is true while it is wrong.
     pub(crate) fn clock_is_off_by(self, displaced: bool) -> Option<SignedDuration> {
         match self {
             Self::ClockSet(by) => Some(by),

@@ -51,7 +51,7 @@ pub trait FaultKind: Clone {
     ///
     /// # Errors
     ///
-    /// A sentence that says what is wrong with it.
+    /// Returns an error if a parameter is invalid.
     fn check(&self) -> Result<(), UsageError> {
         Ok(())
     }
@@ -66,8 +66,8 @@ pub trait FaultKind: Clone {
         None
     }
 
-    /// Gives it values that its own draw leaves out, from tiny to absurd. `on_storage` asks a kind that harms disks to
-    /// strike the storage.
+    /// Sets extreme values that normal sampling omits. With `on_storage`, a disk fault targets the
+    /// storage.
     fn exaggerate(&mut self, _: &mut Extremes<'_>, _on_storage: bool) {}
 
     /// Weaker or plainer ones, to be tried when a failure is made small.

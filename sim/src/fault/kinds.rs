@@ -310,7 +310,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn every_kind_has_its_name_and_its_line() {
+    fn every_kind_has_a_name_and_a_description() {
         let names: BTreeSet<&str> = FaultSpec::NAMES.into();
         assert_eq!(names.len(), COUNT);
         let about: BTreeSet<&str> = FaultSpec::ALL.iter().map(|kind| kind.about).collect();
@@ -323,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_has_each_kind_under_its_name() {
+    fn each_kind_is_serialised_under_its_name() {
         for name in FaultSpec::NAMES {
             let refused = toml::from_str::<Fault>(&format!("when = \"1s\"\n{name} = 1"));
             let error = refused.expect_err("no kind is a number").to_string();
@@ -332,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_is_as_rare_as_what_it_loses() {
+    fn the_tier_of_a_crash_depends_on_its_duration_and_disk_loss() {
         let tier = |more: &str| {
             let text = format!("when = \"1s\"\ncrash = {{ target = \"all\"{more} }}");
             toml::from_str::<Fault>(&text).expect("a crash").kind.tier()
@@ -359,7 +359,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_that_comes_again_is_over_by_then() {
+    fn a_recurring_fault_must_end_within_its_period() {
         let fault = |when: &str, lasts: &str| {
             let text = format!("when = {when}\npause = {{ target = \"all\"{lasts} }}");
             toml::from_str::<Fault>(&text).map_err(|error| error.message().to_owned())

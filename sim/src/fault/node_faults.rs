@@ -35,7 +35,7 @@ impl NodeFaults {
             NodeFault::ClockFrozen => self.frozen.push(fault),
             NodeFault::DiskStalled => self.stalled.push(fault),
             NodeFault::DiskLies => self.lying.push(fault),
-            // It is done at once, and nothing of it is upon the node itself.
+            // An operator's action is instantaneous, and leaves no state on the node.
             NodeFault::Operated(_) => {}
             // Only the async host has calls to cancel, and it tracks these itself.
             NodeFault::Cancels(_) => {}
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_clock_is_felt_where_it_matters_and_no_longer_than_it_is_wrong() {
+    fn a_clock_fault_takes_effect_only_on_its_clock_and_while_it_lasts() {
         let mut faults = NodeFaults::default();
         let set = NodeFault::ClockSet(SignedDuration { back: false, by: Duration::from_secs(1) });
         faults.add(0, NodeFault::ClockRate(150));
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn the_slowest_of_all_slow_faults_counts() {
+    fn the_slowest_of_overlapping_slow_faults_applies() {
         let mut faults = NodeFaults::default();
         let slow = |millis| NodeFault::Slow(Duration::from_millis(millis));
         faults.add(0, slow(10));

@@ -29,7 +29,8 @@ impl FaultSpec {
         }
     }
 
-    /// The connections that it closes, of those that its links stand for: whose they are, and who hears of it.
+    /// Returns the connections that the fault closes on these links: their owners, and the nodes
+    /// that are notified.
     pub(crate) fn resets(&self, pairs: &[(NodeSet, NodeSet)]) -> Vec<(NodeSet, NodeSet)> {
         let Self::Cut(Cut { reset: Some(ends), .. }) = self else { return Vec::new() };
         let Some((from, to)) = pairs.first().cloned() else { return Vec::new() };

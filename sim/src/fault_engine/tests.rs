@@ -1,4 +1,4 @@
-//! The engine with a host that only writes down what it is asked for.
+//! Tests of the engine, with a host that only records its calls.
 
 use super::*;
 use crate::fault::{ClockStrobe, Crash, Cut, DiskLoss, FaultSpec, Loss, Pause, StrikeTime, Target};
@@ -156,7 +156,7 @@ fn pause(target: Targets, lasting: FaultDuration) -> Pause {
 }
 
 #[test]
-fn a_fault_strikes_and_ends_in_its_time_or_with_all_others() {
+fn a_fault_ends_after_its_duration_or_at_the_heal() {
     let short = pause(client(1), FaultDuration::For(SECOND));
     let long = pause(client(2), FaultDuration::UntilHeal);
     let gone = Crash {
@@ -188,7 +188,7 @@ fn a_fault_strikes_and_ends_in_its_time_or_with_all_others() {
 }
 
 #[test]
-fn a_fault_waits_for_its_event_at_its_node_and_for_none_after_the_heal() {
+fn a_trigger_fires_only_at_its_node_and_before_the_heal() {
     let when =
         |at: Targets, after| StrikeTime::Event { event: Trigger::Granted, nth: 2, at, after };
     let kind: FaultSpec = pause(Target::Subject.into(), FaultDuration::For(SECOND)).into();
@@ -216,10 +216,10 @@ fn a_fault_waits_for_its_event_at_its_node_and_for_none_after_the_heal() {
     assert!(notes.said().is_empty(), "all faults have ended");
 }
 
-/// Nobody has the role at that moment: the fault waits for somebody if it is asked to, after an
-/// event too, and is lost otherwise.
+/// If no node has the role, the fault is dropped unless it is set to wait. This also applies after
+/// a trigger event.
 #[test]
-fn a_fault_waits_for_a_node_if_it_is_to() {
+fn a_fault_without_a_target_waits_only_if_configured_to() {
     let granted = StrikeTime::Event {
         event: Trigger::Granted,
         nth: 1,
@@ -238,9 +238,9 @@ fn a_fault_waits_for_a_node_if_it_is_to() {
     assert_eq!(notes.engine.bites()[0].struck, None);
 }
 
-/// A fault comes again until all of them end, also where it found nobody.
+/// A fault recurs until the heal, even if it once found no target.
 #[test]
-fn a_recurring_fault_strikes_again_and_again() {
+fn a_recurring_fault_repeats_until_the_heal() {
     let every = |first: Duration, kind: FaultSpec| {
         let when = StrikeTime::Recurring { first: StrikeTime::At(first).into(), every: 3 * SECOND };
         Fault { when, kind }
@@ -257,7 +257,7 @@ fn a_recurring_fault_strikes_again_and_again() {
     assert_eq!((bites[0].struck, bites[1].cut_short), (None, None));
 }
 
-/// Nobody has the role before the heal: the wait ends there.
+/// If no node gets the role, the wait ends at the heal.
 #[test]
 fn no_fault_waits_beyond_the_heal() {
     let late = StrikeTime::WhenPossible(StrikeTime::At(4 * SECOND).into());
@@ -268,7 +268,7 @@ fn no_fault_waits_beyond_the_heal() {
 }
 
 #[test]
-fn a_fault_that_the_heal_cuts_short_says_so() {
+fn a_fault_that_the_heal_truncates_is_reported() {
     let when = StrikeTime::Event {
         event: Trigger::Granted,
         nth: 1,
@@ -291,7 +291,7 @@ fn a_fault_that_the_heal_cuts_short_says_so() {
 }
 
 #[test]
-fn a_strobe_goes_to_and_fro_and_leaves_the_clock_right() {
+fn a_strobe_alternates_and_then_restores_the_clock() {
     let by = SignedDuration { back: false, by: SECOND };
     let lasting = FaultDuration::For(Duration::from_millis(2_500));
     let mut notes =
@@ -310,7 +310,7 @@ fn a_strobe_goes_to_and_fro_and_leaves_the_clock_right() {
 }
 
 #[test]
-fn a_cut_stands_both_ways_until_it_ends() {
+fn a_cut_blocks_both_directions_until_it_ends() {
     let server: Targets = Target::Server(ServerId(1)).into();
     let lasting = FaultDuration::For(SECOND);
     let cut = |one_way| Cut { from: client(1), to: server.clone(), one_way, lasting, reset: None };
@@ -325,9 +325,9 @@ fn a_cut_stands_both_ways_until_it_ends() {
     assert_eq!(notes.said()[0], "1000 fault 0 begins at [0, 1]");
 }
 
-/// Chance is named by what a fault is and not by its position, in every host.
+/// In every host, a fault's random number stream is named by its content and not by its position.
 #[test]
-fn taking_a_fault_out_leaves_the_chance_of_the_others_alone() {
+fn removing_a_fault_leaves_the_random_streams_of_others_unchanged() {
     let loss = |percent| {
         let lasting = FaultDuration::UntilHeal;
         at(SECOND, Loss { from: Targets::default(), to: Targets::default(), percent, lasting })
@@ -342,7 +342,7 @@ fn taking_a_fault_out_leaves_the_chance_of_the_others_alone() {
 }
 
 #[test]
-fn what_is_felt_is_counted_as_things_stand() {
+fn hits_are_counted_by_whether_a_lock_is_held_or_awaited() {
     let mut notes = Notes::of(vec![at(SECOND, pause(client(1), FaultDuration::UntilHeal))]);
     notes.engine.bite(0);
     notes.engine.things_stand(true, false);

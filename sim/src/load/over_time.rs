@@ -34,7 +34,7 @@ impl LoadOverTime {
         *second.releases.entry(rounded(nanos(until.since(since)))).or_default() += 1;
     }
 
-    /// Counts a server that was busy for so long in each second.
+    /// Adds a server's busy time in each second.
     pub(crate) fn add_server(&mut self, busy: &[Duration]) {
         for (number, busy) in (0..).zip(busy) {
             let second = entry(&mut self.0, number);
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_falls_into_its_seconds() {
+    fn a_period_is_split_across_the_seconds_that_it_spans() {
         let at = |millis| Time::ZERO + Duration::from_millis(millis);
         let mut seconds = Vec::new();
         spread(at(1_800), at(3_100), &mut seconds);

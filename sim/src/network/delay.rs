@@ -190,7 +190,7 @@ impl Delay {
         }
     }
 
-    /// Does the same out of line, so that the usual case stays small.
+    /// Does the same out of line, so that the common case stays small.
     #[inline(never)]
     fn sample_any(&self, chance: &mut Chance) -> Duration {
         match *self {
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn one_in_a_thousand_takes_longer_than_usual() {
+    fn one_delay_in_a_thousand_exceeds_the_usual_bound() {
         let ms = Duration::from_millis;
         let most = ms(10_000);
         let log_normal = Delay::LogNormal { median: ms(10), sigma_percent: 80, most };
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn medians_are_where_they_belong_and_caps_hold() {
+    fn sampled_delays_respect_their_median_and_cap() {
         let ms = Duration::from_millis;
         assert_eq!(median_of(Delay::Constant(ms(5))), ms(5));
         let uniform = median_of(Delay::Uniform(ms(2), ms(4)));

@@ -195,7 +195,7 @@ impl Topology {
         pairs.map(|(from, to)| self.delay(from, to))
     }
 
-    /// Says what is missing of it, in a sentence.
+    /// Returns an error that names what is missing.
     fn check(self) -> Result<Self, String> {
         if self.servers.is_empty() || self.clients.is_empty() {
             return Err("`servers` and `clients` each need at least one location".to_owned());
@@ -329,7 +329,7 @@ mod tests {
         "servers = [\"america\"]\nclients = [\"asia\", \"europe\"]\nstorage = \"america\"";
 
     #[test]
-    fn nodes_take_the_places_in_turn() {
+    fn nodes_are_placed_round_robin() {
         let topology =
             read(&format!("round_trips = \"three-continents\"\n{PLACES}")).expect("right");
         let place = |client| topology.place(NodeId::Client(ClientId(client)));
@@ -357,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_or_unknown_is_named() {
+    fn an_error_names_the_missing_or_unknown_part() {
         let complaint =
             |round_trips: &str| read(&format!("{PLACES}\n{round_trips}")).expect_err("wrong");
         assert_eq!(

@@ -40,7 +40,7 @@ fn age(since: Duration) -> u8 {
 }
 
 impl World {
-    /// Plays the run until it ends or has recovered.
+    /// Runs until the end, or until the system has recovered.
     pub(crate) fn explore(mut self, exploration: Exploration, mut follower: Follower) -> Explored {
         let Exploration { from, recovers_after, history, archive, director, eagerness } =
             exploration;

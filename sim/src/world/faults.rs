@@ -67,7 +67,7 @@ impl World {
     }
 
     /// Injects the faults whose trigger is an unreported result of a server's step.
-    pub(super) fn look_at_servers(&mut self) {
+    pub(super) fn check_owners(&mut self) {
         let seen = self.server_watch.look(&*self.system);
         for (trigger, node) in seen {
             if let Some(slot) = self.slot(node) {
@@ -87,7 +87,7 @@ impl World {
         let mut closed = Vec::new();
         if up {
             self.record_orphans(slot);
-            self.clear_line(slot);
+            self.clear_queue(slot);
             let node = &mut self.nodes[slot];
             if let Some(Event::Storage(event)) = node.pending.events.front() {
                 self.interrupted_write = Some(*event);
@@ -299,7 +299,7 @@ impl Host for World {
             | NodeFault::Operated(_)
             | NodeFault::Cancels(_) => {}
         }
-        self.go_on(slot);
+        self.run_until_blocked(slot);
         Ok(())
     }
 

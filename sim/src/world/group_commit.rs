@@ -32,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_comes_during_a_sync_shares_the_next_one() {
+    fn writes_during_a_sync_share_the_next_one() {
         let mut sync = LastSync::default();
         let ends = [100, 103, 109, 110, 150]
             .map(|now| (sync.join(Time(now), Duration::from_nanos(10)), sync.ends.0));

@@ -33,7 +33,7 @@ pub(super) struct WithheldMessage {
     pub(super) arrived: Time,
 }
 
-/// The reason why a node does not go on with its step.
+/// The reason why a node's step is blocked.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Busy {
     /// It is slow, until the wake of this generation or the end of the fault.
@@ -46,7 +46,7 @@ pub(super) enum Busy {
     StalledDisk,
 }
 
-/// The state of one node that the world keeps beside the node's own.
+/// The simulator's state for one node.
 pub(super) struct NodeState {
     pub(super) id: NodeId,
     pub(super) up: bool,
@@ -59,10 +59,10 @@ pub(super) struct NodeState {
     pub(super) has_unsynced_writes: bool,
     /// Whether its machine is running. It is after a crash that keeps the disk intact.
     pub(super) has_power: bool,
-    /// The faults that are upon it.
+    /// Its active faults.
     pub(super) faults: NodeFaults,
     pub(super) busy: Option<Busy>,
-    /// A sync has been started and is over at the next wake.
+    /// Set while a sync is in progress. It completes at the next wake.
     pub(super) syncing: bool,
     /// The sync for which its messages wait, with group commit.
     pub(super) last_sync: LastSync,
@@ -113,7 +113,7 @@ impl NodeState {
     }
 
     /// Returns true if it cannot take a step now.
-    pub(super) fn held_up(&self) -> bool {
+    pub(super) fn is_blocked(&self) -> bool {
         self.busy.is_some() || !self.faults.paused.is_empty()
     }
 

@@ -46,7 +46,7 @@ impl Script {
         }
     }
 
-    pub(super) fn plays(&self) -> bool {
+    pub(super) fn is_replaying(&self) -> bool {
         self.plays
     }
 
@@ -88,11 +88,11 @@ impl World {
         if self.script.is_none() { self.drawn_fate(from, to) } else { self.scripted_fate(from, to) }
     }
 
-    /// The fate of a message in a run that plays a schedule, or writes one down.
+    /// Returns the fate of a message in a run that records or replays a schedule.
     #[inline(never)]
     fn scripted_fate(&mut self, from: usize, to: usize) -> Fates {
         match &self.script {
-            Some(script) if script.plays() => self.played_fate(from, to),
+            Some(script) if script.is_replaying() => self.replayed_fate(from, to),
             _ => {
                 let fates = self.drawn_fate(from, to);
                 if let Some(script) = &mut self.script {
@@ -130,7 +130,7 @@ impl World {
         }
     }
 
-    /// The answer to a question for one of so many choices.
+    /// Draws a number below `choices`.
     pub(super) fn draw(&mut self, slot: usize, choices: u32) -> u32 {
         if let Some(script) = &mut self.script
             && script.plays
@@ -148,7 +148,7 @@ impl World {
         drawn
     }
 
-    /// The number of messages, of so many that wait, that a node takes before its next due timer.
+    /// Returns how many of the waiting messages a node handles before its next due timer.
     pub(super) fn messages_ahead(&mut self, slot: usize, waiting: usize) -> u32 {
         let waiting = u32::try_from(waiting).unwrap_or(u32::MAX);
         let (order, chance) = (self.plan.after_pause, &mut self.nodes[slot].order_chance);
@@ -184,9 +184,9 @@ impl World {
         takes
     }
 
-    /// The fate that the script lists, and where it lists none, the plain one. That a cut link
-    /// carries nothing is no chance.
-    fn played_fate(&mut self, from: usize, to: usize) -> Fates {
+    /// Returns the fate that the script lists, or else the default. A cut link drops every message,
+    /// whatever the script lists.
+    fn replayed_fate(&mut self, from: usize, to: usize) -> Fates {
         let quality = self.links.quality(from, to);
         let listed = self.script.as_mut().and_then(|script| {
             let key = script.message(from, to);
@@ -217,7 +217,7 @@ impl World {
                     }
                     arrives.len() > 1
                 }
-                // That renewals are lost is no chance.
+                // The loss of renewals is not a random decision.
                 LinkFault::RenewalLoss => false,
                 LinkFault::Delay(by) => {
                     if let Some(first) = arrives.first_mut().filter(|_| decides) {
@@ -246,7 +246,7 @@ fn is_certain(percent: u32) -> bool {
     Percent::from_field(percent) >= Percent::ALL
 }
 
-/// The fate of a message on a link when nobody decides.
+/// Returns the default fate of a message on a link.
 fn plain(quality: LinkQuality) -> Vec<Duration> {
     let delay = quality.delay.plain();
     match quality {
@@ -256,8 +256,8 @@ fn plain(quality: LinkQuality) -> Vec<Duration> {
     }
 }
 
-/// The place of a node's timers in their range when nobody decides: whole milliseconds, if the
-/// range is that wide.
+/// Returns the default position of a node's timers in their range, in whole milliseconds if the
+/// range is wide enough.
 fn plain_share(span: Span, slot: usize, nodes: usize) -> Duration {
     let width = nanos(span.longest - span.shortest);
     let exact = u64::try_from(u128::from(width) * slot as u128 / nodes as u128).unwrap_or(width);

@@ -95,7 +95,7 @@ impl World {
         self.links.fate(from, to, chance, |fault| faults.bite(fault))
     }
 
-    /// Cuts what is on its way on links that have just been cut.
+    /// Drops the messages that are in flight on links that have just been cut.
     pub(super) fn cut_in_flight(&mut self, fault: usize, senders: &NodeSet, receivers: &NodeSet) {
         self.connections.cut(senders, receivers);
         let mut hits = 0;

@@ -31,24 +31,24 @@ impl World {
         self.service_time(slot)
     }
 
-    /// The line before a server is about to change.
-    pub(super) fn measure_line(&mut self, slot: usize) {
+    /// Measures a server's queue before it changes.
+    pub(super) fn measure_queue(&mut self, slot: usize) {
         if let Some(station) = self.stations.get_mut(slot) {
             station.measure(self.now, self.nodes[slot].withheld_messages.len());
         }
     }
 
-    /// A message that arrived at this moment has just left the line.
-    pub(super) fn leaves_line(&mut self, slot: usize, arrived: Time) {
+    /// Records that a message with this arrival time has left the queue.
+    pub(super) fn record_dequeue(&mut self, slot: usize, arrived: Time) {
         if let Some(station) = self.stations.get_mut(slot) {
             station.measure(self.now, self.nodes[slot].withheld_messages.len() + 1);
             station.leaves(self.now, arrived);
         }
     }
 
-    /// A node is about to die, and with it the line before it.
-    pub(super) fn clear_line(&mut self, slot: usize) {
-        self.measure_line(slot);
+    /// Clears the queue of a node that is about to crash.
+    pub(super) fn clear_queue(&mut self, slot: usize) {
+        self.measure_queue(slot);
         if let Some(station) = self.stations.get_mut(slot) {
             for message in &self.nodes[slot].withheld_messages {
                 station.leaves(self.now, message.arrived);

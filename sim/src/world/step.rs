@@ -22,7 +22,7 @@ impl World {
         self.nodes[slot].incarnation = incarnation;
         self.nodes[slot].has_power = true;
         self.observe(slot, Event::Host(HostEvent::Started(incarnation)));
-        // Nobody owns anything before all servers have started.
+        // No lock has an owner before all servers have started.
         if self.is_server(slot) && incarnation > Incarnation(1) {
             self.sweep(slot);
         }
@@ -36,7 +36,7 @@ impl World {
             self.nodes[slot].pending.events.push_back(write.into());
             self.nodes[slot].pending.effects.push_back(PendingEffect::Notify);
         }
-        self.go_on(slot);
+        self.run_until_blocked(slot);
     }
 
     /// A message arrives.
@@ -45,16 +45,16 @@ impl World {
         if !node.up {
             return self.refuse(from, to, body);
         }
-        if node.held_up() {
+        if node.is_blocked() {
             self.faults.bite_all(&node.faults.paused);
             let arrived = self.now;
-            self.measure_line(to);
+            self.measure_queue(to);
             let message = WithheldMessage { from, body, sent, arrived };
             self.nodes[to].withheld_messages.push_back(message);
             return;
         }
         self.deliver(from, to, body, sent);
-        self.go_on(to);
+        self.run_until_blocked(to);
     }
 
     #[inline(always)]
@@ -85,13 +85,13 @@ impl World {
             Self::queue_timer(&mut self.queue, slot, armed);
             return;
         }
-        if node.held_up() {
+        if node.is_blocked() {
             self.faults.bite_all(&node.faults.paused);
             node.withheld_timers.push_back((timer, generation));
             return;
         }
         self.fire(slot, timer);
-        self.go_on(slot);
+        self.run_until_blocked(slot);
     }
 
     fn fire(&mut self, slot: usize, timer: TimerHandle) {
@@ -114,7 +114,7 @@ impl World {
             && current == generation
         {
             node.busy = None;
-            self.go_on(slot);
+            self.run_until_blocked(slot);
         }
     }
 
@@ -127,7 +127,7 @@ impl World {
         let node = &mut self.nodes[slot];
         let hash = self.observer.hash_of_step(self.now, slot);
         self.system.step(node.id, slot, input, hash, &mut node.pending);
-        if node.timers.are_many_over() {
+        if node.timers.should_reclaim_handles() {
             node.forget_timers(slot, &mut *self.system);
         }
         if let Some(input) = surveyed {
@@ -147,17 +147,17 @@ impl World {
         }
         if self.faults.waits_for_states() && self.is_server(slot) {
             self.apply_unseen(slot);
-            self.look_at_servers();
+            self.check_owners();
         }
     }
 
-    /// Applies the first effects of a step, as far as they are messages and timers, which nobody hears of before they are
-    /// due: no fault falls between the step and these.
+    /// Applies a step's leading messages and timers. No observer sees these before they are due, so
+    /// no fault can fall between the step and them.
     #[cold]
     fn apply_unseen(&mut self, slot: usize) {
         use PendingEffect::{Arm, Disarm, Send};
         let is_unseen = |effect: &mut _| matches!(effect, Send(..) | Arm(..) | Disarm(_));
-        while !self.nodes[slot].held_up()
+        while !self.nodes[slot].is_blocked()
             && let Some(effect) = self.nodes[slot].pending.effects.pop_front_if(is_unseen)
         {
             self.apply(slot, effect);
@@ -172,11 +172,12 @@ impl World {
         self.queue.push(until, Next::Wake { slot, generation });
     }
 
-    /// Lets a node do what it can do now: apply effects, hear answers, and take what was withheld.
-    pub(super) fn go_on(&mut self, slot: usize) {
+    /// Runs a node until it blocks: applies its effects, and delivers its readings and withheld
+    /// inputs.
+    pub(super) fn run_until_blocked(&mut self, slot: usize) {
         loop {
             let node = &mut self.nodes[slot];
-            if !node.up || node.held_up() {
+            if !node.up || node.is_blocked() {
                 return;
             }
             if let Some(effect) = node.pending.effects.pop_front() {
@@ -188,7 +189,7 @@ impl World {
                 self.step(slot, input);
                 continue;
             }
-            self.step_is_over(slot);
+            self.finish_step(slot);
             let node = &self.nodes[slot];
             if node.withheld_timers.is_empty() && node.withheld_messages.is_empty() {
                 return;
@@ -196,7 +197,7 @@ impl World {
             match self.next_withheld(slot) {
                 Some(Withheld::Timer(timer)) => self.fire(slot, timer),
                 Some(Withheld::Message(WithheldMessage { from, body, sent, arrived })) => {
-                    self.leaves_line(slot, arrived);
+                    self.record_dequeue(slot, arrived);
                     self.deliver(from, slot, body, sent);
                 }
                 None => return,
@@ -244,7 +245,7 @@ impl World {
     }
 
     /// The servers' account may have changed without a word from the server.
-    fn step_is_over(&mut self, slot: usize) {
+    fn finish_step(&mut self, slot: usize) {
         if !self.is_server(slot) {
             return;
         }
@@ -307,8 +308,8 @@ impl World {
         queue.push_in_place(due, place, Next::Due { slot, timer, generation });
     }
 
-    /// After a change of a node's clocks: asks anew when each of its timers is due. Says how many
-    /// timers that concerned.
+    /// Recomputes the deadlines of a node's timers after its clocks have changed. Returns the
+    /// number of affected timers.
     pub(super) fn rearm(&mut self, slot: usize, clocks: &[Clock]) -> u64 {
         let node = &mut self.nodes[slot];
         let timers = node.timers.running().filter(|armed| clocks.contains(&armed.clock));
@@ -324,7 +325,7 @@ impl World {
             armed.queued = None;
             Self::queue_timer(&mut self.queue, slot, armed);
         }
-        // What was due before the change stays due: it is withheld, not lost.
+        // A timer that was due before the change stays due.
         for (timer, generation) in &mut node.withheld_timers {
             if let Some(armed) = node.timers.get_mut(*timer) {
                 *generation = armed.generation;
@@ -382,7 +383,7 @@ impl World {
         self.owners.tells(Some(lease));
         self.observe(slot, event);
         self.owners.tells(None);
-        let is_pending = says(&self.nodes[..self.servers]);
+        let is_pending = will_report(&self.nodes[..self.servers]);
         for event in self.owners.hear(&*self.system, lease, is_pending) {
             self.observe(slot, event);
         }
@@ -390,15 +391,15 @@ impl World {
 
     /// Looks at the servers' account of all locks again.
     pub(super) fn sweep(&mut self, slot: usize) {
-        let is_pending = says(&self.nodes[..self.servers]);
+        let is_pending = will_report(&self.nodes[..self.servers]);
         for event in self.owners.look(&*self.system, self.plan.workload.locks, is_pending) {
             self.observe(slot, event);
         }
     }
 }
 
-/// Tells of an event if one of these servers has yet to report it.
-fn says(servers: &[NodeState]) -> impl Fn(&Event) -> bool + '_ {
+/// Returns a test of whether one of these servers has yet to report an event.
+fn will_report(servers: &[NodeState]) -> impl Fn(&Event) -> bool + '_ {
     |event| servers.iter().any(|server| server.pending.events.contains(event))
 }
 
@@ -409,9 +410,10 @@ mod tests {
     use locklab_protocols::locks::ttl::Ttl;
     use std::sync::Arc;
 
-    /// Each request of `ttl` has timers of its own, and the budget of memory does not count those that are over.
+    /// Each request of `ttl` has its own timers, and the memory budget does not count finished
+    /// ones.
     #[test]
-    fn handles_of_timers_that_are_over_are_used_again() {
+    fn handles_of_finished_timers_are_reused() {
         let plan = Plan { heal_at: Duration::from_secs(3_600), ..Plan::default() };
         let mut world = World::new(&Ttl::default(), Arc::new(plan), 1, None);
         assert_eq!(world.begin(), None);

@@ -10,19 +10,18 @@ const FEW_HANDLES: usize = 64;
 
 /// A timer that runs.
 ///
-/// Most timers never fire: they are armed anew before that. So one that is put off keeps its entry
-/// in the queue, and is queued again, at the place that it took when it was put off, when that
-/// entry comes.
+/// Most timers are rearmed before they fire. A postponed timer therefore keeps its queue entry.
+/// When that entry comes due, the timer is queued again, at the position that it reserved when it
+/// was postponed.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Armed {
     pub(super) timer: TimerHandle,
-    /// Tells this arming from all others in the run. So an entry in the queue does no harm when its handle has come to
-    /// stand for another timer.
+    /// Identifies this arming within the run, so that a stale queue entry is harmless after its
+    /// handle has been reused.
     pub(super) generation: u64,
     pub(super) clock: Clock,
     pub(super) deadline: Reading,
-    /// The moment at which it is due, and its place among what is due then; `None` if its clock
-    /// stands still.
+    /// Its deadline, and its position among the events at that time; `None` if its clock is frozen.
     pub(super) due: Option<(Time, ArrivalOrder)>,
     /// The arming of which there is an entry in the queue, and when that comes.
     pub(super) queued: Option<(u64, Time)>,
@@ -72,9 +71,9 @@ impl Timers {
         self.armed.iter().flatten()
     }
 
-    /// Returns true if so many timers have come and gone that their handles are worth taking back. A timer that has the
-    /// number of a request in it is a new one each time.
-    pub(super) fn are_many_over(&self) -> bool {
+    /// Returns true if enough timers have finished that their handles are worth reclaiming. A timer
+    /// that contains a request number is a new timer each time.
+    pub(super) fn should_reclaim_handles(&self) -> bool {
         self.armed.len() > FEW_HANDLES && self.named > self.in_use.max(self.armed.len() / 2)
     }
 

@@ -60,7 +60,7 @@ fn is_up_to_date(account: &Account, says: &ScriptedServers) -> bool {
 }
 
 #[test]
-fn every_change_is_reported_once_and_nothing_else() {
+fn each_change_of_owner_is_reported_exactly_once() {
     let mut account = Account::default();
     assert!(is_up_to_date(&account, &say(&[])));
     assert_eq!(look(&mut account, &say(&[]), &[]), []);
@@ -75,7 +75,7 @@ fn every_change_is_reported_once_and_nothing_else() {
 }
 
 #[test]
-fn the_last_lock_is_looked_at_as_well_and_none_beyond_it() {
+fn every_lock_up_to_the_last_is_checked() {
     let mut account = Account::default();
     let second = saying(BTreeMap::from([(L2, vec![owner(1)])]));
     assert!(!is_up_to_date(&account, &second));
@@ -87,14 +87,14 @@ fn the_last_lock_is_looked_at_as_well_and_none_beyond_it() {
 }
 
 #[test]
-fn servers_that_say_the_same_in_another_order_say_the_same() {
+fn the_order_of_owners_does_not_matter() {
     let mut account = Account::default();
     assert_eq!(look(&mut account, &say(&[2, 1, 2]), &[]), [owned(&[1, 2])]);
     assert_eq!(look(&mut account, &say(&[1, 2]), &[]), []);
 }
 
 #[test]
-fn a_lease_that_ran_out_has_ended_and_one_that_did_not_is_lost() {
+fn a_former_owner_is_reported_as_expired_only_if_its_lease_expired() {
     let with = |ran_out: &[u32]| {
         let mut account = Account::default();
         look(&mut account, &say(&[1]), &[]);
@@ -108,7 +108,7 @@ fn a_lease_that_ran_out_has_ended_and_one_that_did_not_is_lost() {
 }
 
 #[test]
-fn a_lease_may_run_out_while_there_is_no_account_and_is_told_once() {
+fn an_expiry_while_owners_are_unknown_is_reported_once() {
     let mut account = Account::default();
     look(&mut account, &say(&[1]), &[]);
     assert!(!is_up_to_date(&account, &SILENT));
@@ -121,7 +121,7 @@ fn a_lease_may_run_out_while_there_is_no_account_and_is_told_once() {
 }
 
 #[test]
-fn an_owner_that_is_still_one_when_there_is_an_account_again_may_lose_it_later() {
+fn an_owner_that_outlasts_a_gap_in_the_account_can_lose_its_lock_later() {
     let mut account = Account::default();
     look(&mut account, &say(&[1]), &[]);
     assert_eq!(look(&mut account, &SILENT, &[1]), [ended(1)]);
@@ -131,7 +131,7 @@ fn an_owner_that_is_still_one_when_there_is_an_account_again_may_lose_it_later()
 }
 
 #[test]
-fn a_grant_that_no_account_listed_has_ended_as_well() {
+fn the_expiry_of_a_grant_that_was_never_listed_is_reported() {
     let mut account = Account::default();
     assert_eq!(granted(&mut account, &SILENT, 1, false), []);
     assert!(!is_up_to_date(&account, &say(&[])));
@@ -148,7 +148,7 @@ fn a_grant_that_no_account_listed_has_ended_as_well() {
 }
 
 #[test]
-fn what_is_told_of_one_lock_says_nothing_of_another() {
+fn an_event_on_one_lock_does_not_affect_another() {
     let mut account = Account::default();
     granted(&mut account, &SILENT, 1, false);
     let second = |account: &mut Account, says: &ScriptedServers| {
@@ -165,7 +165,7 @@ fn what_is_told_of_one_lock_says_nothing_of_another() {
 }
 
 #[test]
-fn a_grant_is_heard_as_it_is_told() {
+fn a_grant_event_updates_the_owners_immediately() {
     let mut account = Account::default();
     assert_eq!(granted(&mut account, &say(&[1]), 1, false), [owned(&[1])]);
     assert!(is_up_to_date(&account, &say(&[1])), "an account that lists it needs no reminder");

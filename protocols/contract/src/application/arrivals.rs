@@ -49,8 +49,8 @@ const LN_2: u128 = 2_977_044_472;
 
 /// Returns an interval that is exponentially distributed over the draws below [`DRAWS`].
 ///
-/// It is `-ln(u)` times the mean, in whole numbers, so that all platforms agree. A draw of 0, which is
-/// what a run without chance has, gives the mean itself.
+/// It is `-ln(u)` times the mean, in integer arithmetic, so that all platforms agree. A draw of 0,
+/// which is what a run without randomness gets, gives the mean itself.
 pub(super) fn exponential(mean: Duration, draw: u32) -> Duration {
     let odd = 2 * ((draw % DRAWS + MEAN) % DRAWS) + 1;
     let logarithm = (32 << 32) - binary_logarithm(odd.into());
@@ -86,7 +86,7 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     #[test]
-    fn a_logarithm_is_right_to_a_millionth() {
+    fn the_logarithm_is_accurate_to_a_millionth() {
         for number in [1, 2, 3, 1_000, 123_456_789, (1 << 32) - 1, 1 << 32] {
             let expected = (number as f64).log2();
             let found = binary_logarithm(number) as f64 / (1_u64 << 32) as f64;
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn without_chance_an_interval_is_the_mean() {
+    fn a_draw_of_zero_gives_the_mean_interval() {
         assert!(SECOND.abs_diff(exponential(SECOND, 0)) < Duration::from_nanos(10));
         assert_eq!(part(SECOND, 0), Duration::ZERO);
         assert_eq!(part(SECOND, DRAWS / 4), SECOND / 4);

@@ -19,7 +19,7 @@ pub enum Purpose {
 }
 
 impl Purpose {
-    /// Returns what a broken guarantee means for whoever depends on such work.
+    /// Returns the impact of each violated guarantee on this kind of work.
     pub(super) fn harms(self) -> &'static [(Guarantee, &'static str)] {
         match self {
             Self::Payment => &[

@@ -68,7 +68,7 @@ enum Phase {
     Releasing,
     /// After the last section.
     Finished,
-    /// Waiting to hear whether the held lock at this position is still its own.
+    /// Waiting for the ownership check of the held lock at this position.
     Asking(usize),
     /// Waiting for read mode on the lock that it holds in write mode.
     Downgrading,
@@ -89,7 +89,7 @@ pub struct Application {
     held: Vec<Held>,
     /// The number of times that the newest held lock has been granted in this section.
     depth: u32,
-    /// The number of locks that it asked for and has heard nothing of.
+    /// The number of requested locks that have no response yet.
     asked: u32,
     /// The number of releases that its client has not reported yet.
     released: u32,
@@ -211,7 +211,7 @@ impl Application {
             Input::Fired(AppTimer::Arrival) if self.backlog.is_some() => {
                 out.effects.read_clock(self.clock_of_arrivals());
             }
-            Input::Clock(_, reading) => self.look_at_clock(reading, out),
+            Input::Clock(_, reading) => self.on_clock_reading(reading, out),
             Input::Message { body: StorageMessage::Reply { owner, number, reply }, .. }
                 if self
                     .request
@@ -291,7 +291,8 @@ impl Application {
             self.phase = Phase::Finished;
         } else {
             self.phase = Phase::Thinking;
-            // A call that has not returned holds up whoever made it, and its answer is not one to the next section.
+            // A pending call blocks its caller, and its response must not count for the next
+            // section.
             if !self.waits_for_client() {
                 self.rest(out);
             }
@@ -326,7 +327,7 @@ impl Application {
         self.workload.locks_at_once.clamp(1, self.workload.locks) as usize
     }
 
-    /// Leaves a lock that it was refused to whoever has it, if any other will do.
+    /// Skips a lock that was refused, if any other lock will do.
     fn skip_locked(&mut self, out: &mut AppOutput) {
         if self.workload.skips_locked && self.held.is_empty() {
             for lock in std::mem::take(&mut self.wanted) {
@@ -383,13 +384,13 @@ impl Application {
     fn acquire(&mut self, out: &mut AppOutput) {
         let missing = self.wanted.iter().find(|lock| !self.holds_in_full(**lock));
         let Some(lock) = missing.copied() else {
-            self.tell_of_job(out);
+            self.report_job(out);
             self.ask_storage(Phase::Reading(0), out);
             return;
         };
         let locks = if self.takes_sets && self.workload.order == LockOrder::Set {
             if self.phase == Phase::Acquiring {
-                // The rest of the set is on its way: it is granted whole.
+                // The set is granted atomically, so its other grants follow.
                 return;
             }
             let missing = self.wanted.iter().filter(|lock| !self.holds_in_full(**lock));
@@ -444,7 +445,7 @@ impl Application {
         out.commands.push(Command::Acquire { locks: lock.into() });
     }
 
-    /// Goes on as a writer, and reads again: somebody else may have been faster.
+    /// Continues as a writer, and reads again, because another client may have written first.
     fn upgraded(&mut self, token: Option<Token>, out: &mut AppOutput) {
         self.reads = Some(false);
         self.held.iter_mut().for_each(|held| held.token = token);
@@ -463,7 +464,7 @@ impl Application {
             && !self.holds_in_full(lock);
         if !asked {
             // A grant that the section no longer waits for is released at once.
-            self.give_back(lock, out);
+            self.release_lock(lock, out);
             return;
         }
         match self.held.iter_mut().find(|held| held.lock == lock) {
@@ -506,8 +507,8 @@ impl Application {
         }
     }
 
-    /// Asks whether the held lock at this position is still its own, and decides to write when all are. It need not ask
-    /// about one that it was told to have lost.
+    /// Checks the ownership of the held lock at this position, and decides to write once all locks
+    /// are confirmed. A lock that was reported as lost is not checked.
     fn ask_owner(&mut self, position: usize, out: &mut AppOutput) {
         match self.held.get(position) {
             Some(held) if held.believed => {
@@ -520,14 +521,14 @@ impl Application {
     }
 
     /// Checks that it holds its locks and decides to write. The loss of a lock would have ended the
-    /// section before this point, unless it works on after it was told.
+    /// section before this point, unless the workload ignores losses.
     fn check(&mut self, out: &mut AppOutput) {
         for held in &self.held {
             let Held { lock, read, believed, .. } = *held;
             if believed {
                 out.effects.notify(WorkEvent::Checked { lock });
             }
-            // Whoever works on after a loss takes the payment all the same.
+            // A client that ignores a loss still takes the payment.
             if self.workload.purpose == Some(Purpose::Payment) {
                 out.effects.notify(WorkEvent::Runs { lock, number: read.0 });
             }
@@ -615,7 +616,7 @@ impl Application {
         while let Some(held) = self.held.last().copied() {
             if held.believed && self.depth > 0 {
                 self.depth -= 1;
-                self.give_back(held.lock, out);
+                self.release_lock(held.lock, out);
                 return;
             }
             self.held.pop();
@@ -625,7 +626,7 @@ impl Application {
         self.think(out);
     }
 
-    fn give_back(&mut self, lock: LockId, out: &mut AppOutput) {
+    fn release_lock(&mut self, lock: LockId, out: &mut AppOutput) {
         out.effects.notify(WorkEvent::Releases { lock });
         self.released += 1;
         out.commands.push(Command::Release { lock });

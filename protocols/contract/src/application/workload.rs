@@ -86,13 +86,13 @@ impl Workload {
         self.own.get(&client).cloned().unwrap_or(self)
     }
 
-    /// Returns the number of equally likely draws by which a section finds whether it only reads, and
-    /// how many of them say so.
+    /// Returns the number of equally likely draws that decide whether a section is read-only, and
+    /// how many of them make it so.
     pub(super) fn draws_of_reads(&self) -> (u32, u32) {
         draws_of(self.reads)
     }
 
-    /// Returns the same for whether it writes after all.
+    /// Returns the same for whether a reader upgrades to a writer.
     pub(super) fn draws_of_upgrades(&self) -> (u32, u32) {
         draws_of(self.upgrades)
     }
@@ -228,7 +228,7 @@ mod tests {
     }
     /// Groups of ranks are a shorter way to the same lock.
     #[test]
-    fn zipf_picks_what_one_rank_after_the_other_would() {
+    fn zipf_sampling_matches_a_linear_scan() {
         let one_by_one = |locks: u32, mut draw: u32| {
             let passed = |rank: &u32| {
                 let weight = LockDistribution::zipf_weight(*rank);

@@ -136,7 +136,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_fact_stays_as_it_was_stated_first() {
+    fn a_fact_keeps_its_first_value() {
         let mut facts = Facts::default();
         assert_eq!(facts.state(("leader of term", 1, 0), 3), None);
         assert_eq!(facts.state(("leader of term", 1, 0), 3), None);
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_forgotten_can_be_stated_anew() {
+    fn a_forgotten_fact_can_be_stated_again() {
         let mut facts = Facts::default();
         facts.state(("entry", 1, 0), 7);
         facts.state(("entry", 2, 0), 8);

@@ -45,9 +45,9 @@ impl Mode {
     /// The read mode of a read-write lock.
     pub const READ: Self = Self::ProtectedRead;
 
-    /// Returns the modes in which sections that only read ask for a lock that has all of them, or those of
-    /// sections that write: the usual one first. Who writes while others do must guard what it writes by
-    /// something else, so a section in that mode writes nothing here.
+    /// Returns the modes that reading or writing sections request from a lock that has all modes,
+    /// with the default first. A concurrent writer needs other protection for its data, so a
+    /// section in that mode writes nothing here.
     pub(crate) fn of_sections(reads: bool) -> &'static [Self] {
         match reads {
             true => &[Self::READ, Self::ConcurrentRead, Self::ConcurrentWrite, Self::Null],
@@ -138,7 +138,7 @@ mod tests {
     ];
 
     #[test]
-    fn modes_go_together_as_in_the_table_of_the_lock_manager() {
+    fn mode_compatibility_matches_the_vms_table() {
         for (mode, row) in Mode::ALL.into_iter().zip(TABLE) {
             for (other, cell) in Mode::ALL.into_iter().zip(row) {
                 assert_eq!(mode.goes_with(other), cell == 1, "{mode} and {other}");
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn who_may_have_a_lock_at_once() {
+    fn sharing_admits_only_compatible_holders() {
         let (read, write) = (Mode::READ, Mode::Exclusive);
         assert!(Sharing::Alone.admits(write, []));
         assert!(!Sharing::Alone.admits(read, [read]), "a plain lock knows no modes");

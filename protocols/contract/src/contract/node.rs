@@ -267,7 +267,7 @@ mod tests {
     use crate::stable_hash::StableHasher;
 
     #[test]
-    fn a_set_of_locks_is_encoded_with_its_mode_and_as_before_without_one() {
+    fn a_lock_set_encodes_its_mode_unless_it_is_exclusive() {
         let locks = vec![LockId(1), LockId(3)];
         let plain: LockSet = locks.iter().copied().collect();
         let encoded = |set: &LockSet| serde_json::to_string(set).expect("numbers");

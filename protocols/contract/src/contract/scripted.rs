@@ -2,7 +2,7 @@
 
 use crate::prelude::*;
 
-/// The protocol, with what its servers say.
+/// A protocol whose servers report scripted owners.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct ScriptedServers {
     /// The owners of each lock; `None` while there is no account.

@@ -42,7 +42,7 @@ fn storage(fencing: Fencing) -> Storage {
 }
 
 #[test]
-fn a_fence_checks_what_it_says() {
+fn each_fencing_mode_rejects_the_stale_operations_that_it_covers() {
     let late = |fencing, operation| {
         let mut storage = storage(fencing);
         assert_eq!(
@@ -61,7 +61,7 @@ fn a_fence_checks_what_it_says() {
 }
 
 #[test]
-fn a_read_raises_the_fence_where_it_carries_its_token() {
+fn a_fenced_read_raises_the_highest_token() {
     let after_a_read = |fencing| {
         let mut storage = storage(fencing);
         answers(&mut storage, request(2, 1, 5, READ));
@@ -75,7 +75,7 @@ fn a_read_raises_the_fence_where_it_carries_its_token() {
 }
 
 #[test]
-fn the_same_token_passes_as_often_as_it_comes() {
+fn the_highest_token_is_accepted_repeatedly() {
     let mut storage = storage(Fencing::ReadsAndWrites);
     assert_eq!(
         answers(&mut storage, request(1, 1, 3, READ)),
@@ -95,7 +95,7 @@ fn the_same_token_passes_as_often_as_it_comes() {
 }
 
 #[test]
-fn a_change_is_durable_before_any_node_hears_of_it() {
+fn a_change_is_synced_before_it_is_acknowledged() {
     let mut storage = storage(Fencing::ReadsAndWrites);
     let write = ask(&mut storage, request(1, 1, 1, WRITE));
     let [
@@ -123,9 +123,9 @@ fn a_change_is_durable_before_any_node_hears_of_it() {
     assert_eq!(reply(&again), Some(StorageReply::Written(Version(1))));
 }
 
-/// The first answer and the one to a repeated request both say to whom they belong.
+/// The replies to a request and to its retransmission both name the requester.
 #[test]
-fn an_answer_names_the_life_that_asked() {
+fn a_reply_names_the_incarnation_of_its_requester() {
     let mut storage = storage(Fencing::None);
     let owner = Owner { client: ClientId(1), incarnation: crate::id::Incarnation(3) };
     let asked = Request { owner, ..request(1, 1, 1, READ) };
@@ -141,7 +141,7 @@ fn an_answer_names_the_life_that_asked() {
 }
 
 #[test]
-fn a_request_is_executed_once_in_whatever_order_they_come() {
+fn reordered_requests_are_executed_once_each() {
     let mut storage = storage(Fencing::None);
     let first = |version| Some(StorageReply::Written(Version(version)));
     assert_eq!(answers(&mut storage, request(1, 3, 1, WRITE)), first(1));
@@ -162,11 +162,11 @@ fn a_request_is_executed_once_in_whatever_order_they_come() {
 }
 
 #[test]
-fn who_leaps_in_its_numbers_is_not_remembered_for_each_of_them() {
+fn a_large_gap_in_request_numbers_uses_bounded_memory() {
     let mut storage = storage(Fencing::None);
     assert!(answers(&mut storage, request(1, 1_000_000, 1, READ)).is_some());
     let session = &storage.kept.sessions[&Owner::first(ClientId(1))];
-    assert_eq!(session.unseen.len() as u64, MOST_UNSEEN);
+    assert_eq!(session.unseen.len() as u64, MAX_UNSEEN);
     assert!(answers(&mut storage, request(1, 999_999, 1, READ)).is_some(), "it may be in flight");
     assert_eq!(answers(&mut storage, request(1, 1, 1, READ)), None);
 }

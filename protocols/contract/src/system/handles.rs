@@ -137,8 +137,8 @@ impl Hasher for TimerHasher {
     }
 }
 
-/// Handles by the hashes of their timers: the part of a [`TimerTable`] that is the same for all locks. Its order decides
-/// which numbers are used again, which no run can see.
+/// The handles, indexed by the hashes of their timers. This is the non-generic part of a
+/// [`TimerTable`]. Its order decides which handles are reused, which no run can observe.
 struct HashIndex(HashTable<(u64, TimerHandle)>);
 
 impl HashIndex {
@@ -172,7 +172,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_place_is_used_again_once_its_value_is_gone() {
+    fn a_slot_is_reused_after_its_value_is_removed() {
         let mut slab = Slab::new();
         let (first, second) = (slab.insert('a'), slab.insert('b'));
         assert_eq!((first, second, *slab.get(second)), (0, 1, 'b'));

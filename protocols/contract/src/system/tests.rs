@@ -5,7 +5,7 @@ use crate::contract::scripted::ScriptedServers;
 use crate::contract::{Clock, Reading};
 
 #[test]
-fn a_server_and_a_client_hear_what_they_asked_their_host() {
+fn servers_and_clients_receive_the_values_that_they_requested() {
     assert_eq!(for_server::<ScriptedServers>(Input::Drawn(3)), Some(Input::Drawn(3)));
     assert_eq!(for_client::<ScriptedServers>(Input::Drawn(3)), Some(Input::Drawn(3)));
     let shown = || Input::Clock(Clock::Wall, Reading(3));
@@ -14,7 +14,7 @@ fn a_server_and_a_client_hear_what_they_asked_their_host() {
 }
 
 #[test]
-fn the_storage_learns_of_a_restart() {
+fn the_storage_is_notified_of_a_restart() {
     let second = crate::id::Incarnation(2);
     assert_eq!(
         for_storage::<ScriptedServers>(Input::Started(second)),

@@ -92,8 +92,8 @@ impl FaultKind for Cut {
         Self { from: one, to: other, one_way: from.chance.percent(40), reset: None, lasting }
     }
 
-    /// A holder is cut off just when it renews its lease, a third of it after the last time, and
-    /// for so short a time that it has another chance before the lease is over.
+    /// Cuts a holder off just as it renews, a third of a lease after the last renewal, and briefly
+    /// enough that it can retry before the lease expires.
     fn draw_typical(from: &mut Sampler<'_>) -> Option<(StrikeTime, Self)> {
         if !from.chance.percent(35) {
             return None;

@@ -42,7 +42,7 @@ impl FaultKind for DiskLie {
         format!("disk of {} ignores syncs{time}", self.target.prose())
     }
 
-    /// The data must survive the storage, or they say nothing of the lock.
+    /// Never targets the storage, because losing its data would reveal nothing about the lock.
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, _: bool) -> Self {
         // Peers keep on their own disks what servers would.
         let target = if from.servers == 0 { from.client() } else { from.server() };

@@ -67,7 +67,7 @@ impl FaultKind for Loss {
         self.percent = from.number(1, 100) as u32;
     }
 
-    /// Of all messages: that needs no chance.
+    /// Dropping every message is simpler, because it needs no randomness.
     fn weaker(&self) -> Vec<Self> {
         vec![Self { percent: 100, ..self.clone() }]
     }

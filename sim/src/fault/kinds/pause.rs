@@ -50,10 +50,10 @@ impl FaultKind for Pause {
         Self { target: from.nodes(by_event), lasting }
     }
 
-    /// The classic: a client stands still past its lease where that hurts most. What it needs to
-    /// do harm in spite of a fence (a storage that forgets, a server that does) comes on top of it,
-    /// so it must not be rare. Half of them end about when the lease does, for a write that
-    /// arrives together with the first one of the next owner meets other things than a late one.
+    /// Pauses a client past its lease, at the worst point. This must be common, because a violation
+    /// despite fencing also needs a second fault, such as a storage or a server that loses data.
+    /// Half of the pauses end near the expiry, because a write that races with the next owner's
+    /// first write exercises different code than a late one.
     fn draw_typical(from: &mut Sampler<'_>) -> Option<(StrikeTime, Self)> {
         if !from.chance.percent(50) {
             return None;

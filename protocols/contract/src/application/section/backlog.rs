@@ -13,7 +13,7 @@ use std::time::Duration;
 pub(super) struct Backlog {
     /// The number of sections that have arrived and not begun.
     waiting: u32,
-    /// The number of sections that have arrived in this life of the client.
+    /// The number of sections that have arrived in this incarnation of the client.
     arrived: u32,
     /// The reading of the client's clock at which the next one arrives; `None` before the first is
     /// planned.
@@ -51,11 +51,11 @@ impl Application {
         }
     }
 
-    /// Takes in what time it is: a section has arrived by now, or it is time to plan the first. One that
-    /// came while the process stood still is late, and the next one may be late too.
-    pub(super) fn look_at_clock(&mut self, now: Reading, out: &mut AppOutput) {
+    /// Handles a clock reading: either a section has arrived, or the first one must be scheduled. A
+    /// section that arrived during a pause is late, and the next one may be late too.
+    pub(super) fn on_clock_reading(&mut self, now: Reading, out: &mut AppOutput) {
         if let Arrivals::Scheduled(interval) = self.workload.arrivals {
-            return self.look_at_schedule(now, interval, out);
+            return self.on_wall_clock_reading(now, interval, out);
         }
         let most = self.workload.sections;
         let Some(backlog) = &mut self.backlog else { return };
@@ -104,7 +104,7 @@ impl Application {
         }
     }
 
-    /// Plans the next arrival, so long after the last one was due.
+    /// Schedules the next arrival, this long after the last one was due.
     fn plan(&mut self, interval: Duration, out: &mut AppOutput) {
         if let Some(backlog) = &mut self.backlog
             && let Some(next) = &mut backlog.next
@@ -115,7 +115,7 @@ impl Application {
         self.begin_next(out);
     }
 
-    /// Begins the section that has waited longest, if there is one and the last one is over.
+    /// Begins the oldest waiting section, if the previous one has finished.
     pub(super) fn begin_next(&mut self, out: &mut AppOutput) {
         let is_free = self.is_free();
         if let Some(backlog) = &mut self.backlog
@@ -128,10 +128,10 @@ impl Application {
         }
     }
 
-    /// Takes in what time of day it is: a job is due by now, or it is time to plan the first. Of all moments that
-    /// passed while the process stood still only the first is run, and late, as schedulers have it; and none
-    /// comes again when the clock is set back.
-    fn look_at_schedule(&mut self, now: Reading, interval: Duration, out: &mut AppOutput) {
+    /// Handles a wall-clock reading: either a job is due, or the first one must be scheduled. As in
+    /// real schedulers, only the first of the jobs that were missed during a pause runs, and no job
+    /// repeats when the clock is set back.
+    fn on_wall_clock_reading(&mut self, now: Reading, interval: Duration, out: &mut AppOutput) {
         let is_free = self.is_free();
         let (interval, locks) = (nanos(interval).max(1), u64::from(self.workload.locks.max(1)));
         let Some(backlog) = &mut self.backlog else { return };
@@ -161,15 +161,15 @@ impl Application {
         self.acquire(out);
     }
 
-    /// Says which job begins, if the section is one.
-    pub(super) fn tell_of_job(&self, out: &mut AppOutput) {
+    /// Reports which job begins, if the section is a job.
+    pub(super) fn report_job(&self, out: &mut AppOutput) {
         let number = self.backlog.as_ref().and_then(|backlog| backlog.job);
         if let (Some(number), [lock]) = (number, self.wanted.as_slice()) {
             out.effects.notify(WorkEvent::Runs { lock: *lock, number });
         }
     }
 
-    /// Leaves a job to whoever has its lock. Returns false if the section is none.
+    /// Skips a job whose lock another client holds. Returns false if the section is not a job.
     pub(super) fn skips_job(&mut self, out: &mut AppOutput) -> bool {
         let is_job = self.backlog.as_mut().is_some_and(|backlog| backlog.job.take().is_some());
         if is_job {

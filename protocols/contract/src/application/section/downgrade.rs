@@ -49,7 +49,7 @@ impl Application {
         self.held.iter_mut().for_each(|held| held.token = token);
         if self.downgrade == Some(Downgrade::Nest) {
             self.phase = Phase::ReleasingWriteMode;
-            self.give_back(lock, out);
+            self.release_lock(lock, out);
         } else {
             self.ask_storage(Phase::Reading(0), out);
         }

@@ -137,10 +137,9 @@ fn one_section() -> Workload {
     Workload { sections: Some(1), ..Workload::default() }
 }
 
-/// Timers that were stopped or armed anew, answers to former requests and outdated events of the
-/// client may arrive at any moment.
+/// Stale timers, replies to earlier requests and outdated client events may arrive at any time.
 #[test]
-fn what_comes_late_changes_nothing() {
+fn stale_timers_replies_and_events_change_nothing() {
     let lock = LockId(1);
     let refused = LockEvent::Refused { lock, definite: true };
     let released = LockEvent::Released { lock, outcome: Completion::Done };
@@ -186,10 +185,10 @@ fn what_comes_late_changes_nothing() {
     harness.is_deaf("finished", &[refused, released, lost]);
 }
 
-/// A client that crashed and came back counts its requests from 1 again. What the storage answered
-/// to the life before it is no answer to the new one, in whatever phase it comes.
+/// A restarted client numbers its requests from 1 again, so it must ignore the storage's replies to
+/// its previous incarnation in every phase.
 #[test]
-fn the_answer_to_a_former_life_is_nobodys() {
+fn a_reply_to_a_previous_incarnation_is_ignored() {
     let next = Incarnation(OWNER.incarnation.0 + 1);
     let late = |number| {
         let reply = StorageReply::Value(Version(9));
@@ -227,7 +226,7 @@ fn at_work_in(workload: Workload) -> Harness {
 }
 
 #[test]
-fn a_lost_lock_ends_the_section_unless_the_write_is_decided_on() {
+fn a_lost_lock_ends_the_section_unless_its_check_has_passed() {
     let ends = "Repeat is stopped, Worked is stopped";
     let mut reading = Harness::new(one_section(), false);
     reading.step(BEGIN);
@@ -256,7 +255,7 @@ fn a_lost_lock_ends_the_section_unless_the_write_is_decided_on() {
 }
 
 #[test]
-fn who_works_on_after_a_loss_writes_if_it_is_done_before_it_heeds_that() {
+fn a_client_that_reacts_late_to_a_loss_writes_if_it_finishes_first() {
     let works_on = || {
         let workload = Workload { works_on: Duration::from_secs(5), ..one_section() };
         let mut harness = at_work_in(workload);
@@ -277,7 +276,7 @@ fn who_works_on_after_a_loss_writes_if_it_is_done_before_it_heeds_that() {
 }
 
 #[test]
-fn who_asks_before_it_writes_waits_for_the_answer() {
+fn a_write_waits_for_its_ownership_check() {
     let asks = || {
         let mut harness = at_work_in(Workload { asks_owner: true, ..one_section() });
         assert_eq!(harness.step(WORKED), "ASK 1");
@@ -302,7 +301,7 @@ fn a_stale_token_ends_the_section() {
 }
 
 #[test]
-fn a_grant_that_is_not_waited_for_goes_straight_back() {
+fn an_unexpected_grant_is_released_immediately() {
     let mut harness = Harness::new(one_section(), false);
     assert_eq!(harness.granted(1, 5), "frees 1, RELEASE 1");
     harness.step(BEGIN);
@@ -315,7 +314,7 @@ fn a_grant_that_is_not_waited_for_goes_straight_back() {
 }
 
 #[test]
-fn sections_follow_each_other_as_often_as_they_shall() {
+fn a_client_runs_the_configured_number_of_sections() {
     let mut harness = Harness::new(Workload { sections: Some(2), ..one_section() }, false);
     for (section, after) in [(0, "Begin is armed"), (1, "")] {
         harness.step(BEGIN);
@@ -328,9 +327,9 @@ fn sections_follow_each_other_as_often_as_they_shall() {
     }
 }
 
-/// Takes two of three locks, each twice, in an order of its own.
+/// Takes two of three locks, each twice, in a random order.
 #[test]
-fn several_locks_are_taken_one_by_one_and_given_back_from_the_last() {
+fn several_locks_are_acquired_one_by_one_and_released_in_reverse() {
     let workload =
         Workload { locks: 3, locks_at_once: 2, depth: 2, order: LockOrder::Own, ..one_section() };
     let mut harness = Harness::new(workload, false);
@@ -398,7 +397,7 @@ fn an_application_that_loses_a_lock_while_it_waits_for_the_next_stops() {
 
 /// No timer of a section outlives it: the next one would be begun by it before it has arrived.
 #[test]
-fn a_section_that_ends_while_it_waits_to_try_again_leaves_no_timer() {
+fn a_section_that_ends_during_a_backoff_leaves_no_timer() {
     let workload = Workload { locks: 2, locks_at_once: 2, ..Workload::default() };
     let mut harness = Harness::new(workload, false);
     harness.step(BEGIN);
@@ -411,7 +410,7 @@ fn a_section_that_ends_while_it_waits_to_try_again_leaves_no_timer() {
 }
 
 #[test]
-fn a_set_is_asked_for_at_once_if_the_protocol_takes_sets() {
+fn a_set_is_one_request_if_the_protocol_supports_sets() {
     let workload =
         Workload { locks: 3, locks_at_once: 2, depth: 2, order: LockOrder::Set, ..one_section() };
     let mut whole = Harness::new(workload.clone(), true);
@@ -465,7 +464,7 @@ fn a_section_that_only_reads_writes_nothing() {
 }
 
 #[test]
-fn a_lock_manager_is_asked_in_all_six_modes() {
+fn a_lock_manager_gets_requests_in_all_six_modes() {
     let of = |reads: u32| Workload { reads, ..one_section() };
     let new = |reads: u32| {
         let application = Application::new(OWNER.client, Arc::new(of(reads)), false);
@@ -491,7 +490,7 @@ fn a_lock_manager_is_asked_in_all_six_modes() {
 }
 
 #[test]
-fn a_section_that_has_read_asks_once_more_to_write() {
+fn an_upgrade_requests_the_lock_again_in_write_mode() {
     let workload = Workload { reads: 100, upgrades: 50, ..one_section() };
     let new = |converts| {
         let application = Application::new(OWNER.client, Arc::new(workload.clone()), false);

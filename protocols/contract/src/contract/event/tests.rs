@@ -4,7 +4,7 @@ use super::*;
 use crate::id::ClientId;
 
 #[test]
-fn every_moment_that_can_be_waited_for_has_its_event() {
+fn every_trigger_has_an_event() {
     let (lock, owner, version) = (LockId(1), Owner::first(ClientId(1)), Version(1));
     let (token, newest, lease) = (Token(1), Token(2), None);
     let outcome = Completion::Done;
@@ -39,7 +39,7 @@ fn every_moment_that_can_be_waited_for_has_its_event() {
 }
 
 #[test]
-fn a_trigger_is_called_as_it_is_written() {
+fn a_trigger_has_its_serialised_name() {
     for trigger in Trigger::ALL {
         let written = serde_json::to_value(trigger).expect("it can be written");
         assert_eq!(written, trigger.name());

@@ -10,7 +10,7 @@ struct About {
     sentence: &'static str,
     /// Its meaning for a lock that several may have at once: by their modes, or as permits.
     shared: &'static str,
-    /// The letter that stands for it in tables that have no room for more.
+    /// Its abbreviation in narrow tables.
     letter: char,
     /// The heading of its column, in lines of at most eight letters.
     heading: &'static str,
@@ -175,7 +175,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn every_guarantee_has_its_name_and_its_sentence() {
+    fn every_guarantee_has_a_name_and_a_description() {
         for guarantee in Guarantee::ALL {
             let written = serde_json::to_value(guarantee).expect("it can be written");
             assert_eq!(written, guarantee.name());
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn every_guarantee_has_a_letter_of_its_own_and_fits_a_column() {
+    fn every_guarantee_has_a_unique_letter_and_fits_a_column() {
         let letters = BTreeSet::from(Guarantee::ALL.map(Guarantee::letter));
         assert_eq!(letters.len(), Guarantee::ALL.len());
         for guarantee in Guarantee::ALL {

@@ -68,7 +68,7 @@ fn a_type_describes_its_settings() {
 }
 
 #[test]
-fn values_within_their_bounds_are_taken_and_the_rest_stays() {
+fn valid_values_are_applied_and_other_settings_are_unchanged() {
     let values = json!({ "lease": "1s", "sweep_every": "2s", "servers": 7, "clock": "mono-tonic" });
     let expected = Usual {
         lease: Duration::from_secs(1),
@@ -81,7 +81,7 @@ fn values_within_their_bounds_are_taken_and_the_rest_stays() {
 }
 
 #[test]
-fn values_beyond_their_bounds_are_refused_with_their_key() {
+fn an_out_of_range_value_is_rejected_with_its_key() {
     let refused = [
         (json!({ "lease": "999us" }), "is \"999us\", but must be a duration from 1ms to 1h"),
         (json!({ "lease": "61m" }), "is \"61m\", but must be a duration from 1ms to 1h"),

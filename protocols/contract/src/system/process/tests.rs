@@ -48,7 +48,7 @@ impl Protocol for Draws {
 }
 
 #[test]
-fn numbers_come_to_their_askers_in_the_order_of_the_questions() {
+fn draws_reach_their_requesters_in_request_order() {
     let workload = Arc::new(Workload { locks: 3, ..Workload::default() });
     let mut process = ClientProcess::<Draws>::new(ClientId(1), Drawer, workload, &Draws);
     let mut step = |input| {

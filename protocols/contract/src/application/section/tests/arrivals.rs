@@ -4,7 +4,7 @@ use super::*;
 use crate::application::{Arrivals, Purpose};
 use crate::contract::Reading;
 
-/// A client of an open workload, which is started and told that its clock shows 100.
+/// Returns a started client of an open workload, whose clock reads 100.
 fn open(workload: Workload) -> Harness {
     let mut harness = Harness(Application::new(OWNER.client, Arc::new(workload), false));
     assert_eq!(harness.step(Input::Started(OWNER.incarnation)), "reads Monotonic");
@@ -18,10 +18,10 @@ fn at(reading: u64) -> AppInput {
 
 const ARRIVAL: AppInput = Input::Fired(AppTimer::Arrival);
 
-/// Sections arrive each 40 ns, the first after half of that. The second arrives while the client is busy
-/// and waits; the client then stands still, and is late for the third and the fourth.
+/// Sections arrive every 40 ns, the first after half of that. The second arrives while the client
+/// is busy and waits; the client is then paused, and is late for the third and the fourth.
 #[test]
-fn sections_arrive_whatever_their_client_does() {
+fn sections_arrive_while_the_client_is_busy_or_paused() {
     let arrivals = Arrivals::Fixed(Duration::from_nanos(40));
     let mut harness = open(Workload { arrivals, ..Workload::default() });
     assert_eq!(harness.step(Input::Drawn(1 << 30)), "Arrival is armed for 120");
@@ -37,7 +37,7 @@ fn sections_arrive_whatever_their_client_does() {
     assert_eq!(harness.step(at(243)), "a section arrived 3ns ago, Arrival is armed for 280");
     harness.granted(1, 5);
     assert_eq!(harness.lost(1), format!("Repeat is stopped, Worked is stopped, {begins}"));
-    // What arrives while it waits to ask again stands behind the section that it is in.
+    // A section that arrives during the backoff queues behind the current one.
     assert_eq!(harness.refused(1), "Begin is armed");
     harness.step(ARRIVAL);
     assert_eq!(harness.step(at(280)), "a section arrived 0ns ago, Arrival is armed for 320");
@@ -46,7 +46,7 @@ fn sections_arrive_whatever_their_client_does() {
 /// A session ends: the lock is lost, and the call that was to take it once more fails a moment later. That failure is no
 /// answer to the next section, which has arrived meanwhile.
 #[test]
-fn the_answer_to_the_section_before_is_not_one_to_the_next() {
+fn a_response_to_the_previous_section_does_not_count_for_the_next() {
     let arrivals = Arrivals::Fixed(Duration::from_nanos(40));
     let mut harness = open(Workload { arrivals, depth: 2, ..Workload::default() });
     harness.step(Input::Drawn(1 << 30));
@@ -69,7 +69,7 @@ fn a_timer_that_fires_too_soon_is_armed_again() {
 }
 
 #[test]
-fn no_more_sections_arrive_than_there_are_to_be() {
+fn arrivals_stop_at_the_configured_number() {
     let arrivals = Arrivals::Fixed(Duration::from_nanos(40));
     let mut harness = open(Workload { arrivals, ..one_section() });
     harness.step(Input::Drawn(0));
@@ -77,7 +77,7 @@ fn no_more_sections_arrive_than_there_are_to_be() {
     assert_eq!(harness.step(at(100)), "a section arrived 0ns ago, begins, asks for 1, ACQUIRE [1]");
 }
 
-/// A client with scheduled jobs, which is told that its wall clock shows 95.
+/// Returns a client with scheduled jobs, whose wall clock reads 95.
 fn scheduled(locks: u32) -> Harness {
     let arrivals = Arrivals::Scheduled(Duration::from_nanos(10));
     let workload = Workload { arrivals, locks, ..Workload::default() };
@@ -88,8 +88,8 @@ fn scheduled(locks: u32) -> Harness {
     harness
 }
 
-/// The second moment comes while the job runs; the client then stands still over three more, of which it
-/// has one left to run.
+/// The second job is due while the first runs. The client is then paused over three more, and runs
+/// only one of them.
 #[test]
 fn a_job_is_due_by_the_wall_clock() {
     let mut harness = scheduled(1);
@@ -105,7 +105,7 @@ fn a_job_is_due_by_the_wall_clock() {
 }
 
 #[test]
-fn whoever_is_refused_leaves_the_job_to_others() {
+fn a_refused_client_skips_the_job() {
     let mut harness = scheduled(1);
     harness.step(at(100));
     let skipped = harness.refused(1);
@@ -117,7 +117,7 @@ fn whoever_is_refused_leaves_the_job_to_others() {
 }
 
 #[test]
-fn a_clock_that_is_set_back_brings_no_moment_again() {
+fn a_backward_clock_jump_repeats_no_job() {
     let mut harness = scheduled(1);
     harness.step(at(100));
     harness.refused(1);
@@ -134,7 +134,7 @@ fn several_jobs_take_turns() {
     assert!(harness.step(at(110)).ends_with("ACQUIRE [3]"));
 }
 
-/// It charges between the check and the write: what stands between the two lets it charge late.
+/// The charge falls between the check and the write, so a pause there makes it late.
 #[test]
 fn a_payment_is_taken_after_the_check() {
     let mut harness =
