@@ -2,7 +2,7 @@
 //! and how.
 //!
 //! A lock is a [`Protocol`](contract::Protocol): server and client state machines with no direct
-//! access to clocks, sockets or threads. [`contract`] has a complete example in about forty lines.
+//! access to clocks, sockets or threads. [`contract`] has a short, complete example.
 //! Once you have one, you can run the test suite against it:
 //!
 //! ```
@@ -14,37 +14,39 @@
 //! let lock = Ttl::default();
 //! let outcome = locklab::run(&lock, &scenario, 1);
 //!
-//! // A client stood still until its lease had ended, and another one got the lock.
+//! // A client was paused until its lease had expired, and another one got the lock.
 //! assert!(outcome.verdicts[&Guarantee::MutualExclusion].is_broken());
 //! // Its tokens, and a storage that checks them, saved the data.
 //! assert_eq!(outcome.verdicts[&Guarantee::NoLostUpdate], Verdict::Held);
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! # Where to look
+//! # Start here
 //!
 //! | Task | See |
 //! | --- | --- |
-//! | Write a lock | [`contract`], [`prelude`], [`family`] |
-//! | Test async code on madsim | [`async_lock`] |
-//! | Look up a guarantee | [`spec`] |
-//! | Simulate one run in a test | [`run()`], [`plans()`] |
-//! | Run scenarios, searches and comparisons | [`scenarios`], [`catalogue`] |
-//! | Turn scenario files into named tests | [`fault_tests!`] |
-//! | Use the simulator and its faults | [`sim`] |
-//! | Model-check a small system | [`model`], [`models`] |
+//! | Write a lock as a state machine | [`contract`], [`prelude`] |
+//! | Write a lock as async code | [`async_lock`] |
+//! | Run fault scenarios in `cargo test` | [`fault_tests!`] |
+//! | Simulate one run | [`run()`], [`catalogue`] |
 //! | Build the command line for your own locks | [`main_with`] |
-//! | Use the built-in locks | [`mod@locks`] |
+//!
+//! Most tests need nothing else. [`mod@locks`] has the built-in locks, [`spec`] the guarantees and
+//! [`sim`] the simulator. A lock declares its model-checking configurations with the types in
+//! [`model`], and [`models`] is the checker that searches them.
+//!
+//! The report formats, such as `locklab::junit`, are re-exported and stable. They are documented in
+//! the crate `locklab_formats`.
 //!
 //! # Features
 //!
 //! All features are enabled by default. The contract, specification, simulator and scenarios are
 //! always available.
 //!
-//! - `shelf`: the built-in locks.
+//! - `builtin-locks`, or its alias `shelf`: the built-in locks.
 //! - `models`: the model checker.
 //! - `async`: async locks on madsim.
-//! - `live`: runs with real processes; enables `async` and `shelf`.
+//! - `live`: runs with real processes; enables `async` and `builtin-locks`.
 //! - `cli`: the command line and its reports; enables `models` and `live`.
 
 pub use locklab_protocols::{
@@ -68,7 +70,9 @@ pub use locklab_models as models;
 
 #[cfg(feature = "cli")]
 pub use locklab_cli::{self as cli, main_with};
+/// Stable, but documented in its own crate.
 #[cfg(feature = "cli")]
+#[doc(hidden)]
 pub use locklab_formats::{
     ReplayCommands, advice, borders, checks, diagram, envelope, explorer, gate, html, junit, load,
     markdown, merge, report, staging, summary, tables, terminal,

@@ -39,7 +39,8 @@ def kind(item: Json) -> str:
 
 
 def is_hidden(item: Json) -> bool:
-    return {"other": "#[doc(hidden)]"} in item["attrs"]
+    is_stable = (item["docs"] or "").startswith("Stable, ")
+    return {"other": "#[doc(hidden)]"} in item["attrs"] and not is_stable
 
 
 def unlist_hidden_items(document: Json) -> Json:
