@@ -176,8 +176,10 @@ fn evidence<'a>(
     for (term, meaning) in LEGEND {
         page += &paragraph(&format!("{term}: {meaning}"), TextStyle::Dim, terminal);
     }
-    let notes = [conditions(locks).join(" "), ASSUMPTIONS.to_owned()].join(" ");
-    page + &paragraph(notes.trim_start(), TextStyle::Dim, terminal)
+    for note in conditions(locks) {
+        page += &paragraph(&note, TextStyle::Dim, terminal);
+    }
+    page + &paragraph(ASSUMPTIONS, TextStyle::Dim, terminal)
 }
 
 fn paragraph(text: &str, style: TextStyle, terminal: &Terminal) -> String {
