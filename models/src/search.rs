@@ -123,7 +123,10 @@ pub fn shortest_while<P: Protocol, T: Timing<P>>(
         },
     };
     search.visit(model.begin(), (0, None), 0, None);
-    search.found.exhausted = search.run(most, &mut watch) && search.is_live(&mut watch);
+    // The first steps of the nodes, or the prelude, may already have violated a guarantee.
+    search.found.broken = model.broken(&model.begin()).first().map(|it| (*it, Vec::new()));
+    search.found.exhausted =
+        search.found.broken.is_none() && search.run(most, &mut watch) && search.is_live(&mut watch);
     search.found.unique = search.stored.len();
     search.found.cuts = model.cuts().reached();
     search.found

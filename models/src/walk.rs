@@ -161,16 +161,13 @@ fn one<P: Protocol>(
 ) -> (Vec<SystemAction>, Option<Guarantee>) {
     let (mut state, mix) = (model.begin(), Mix::new(walks.seed, number));
     let (mut way, mut moves) = (Vec::new(), Vec::new());
-    while way.len() < walks.longest {
+    while way.len() < walks.longest && model.broken(&state).is_empty() {
         moves.clear();
         model.actions_of(&state, &mut moves);
         let Some(action) = mix.pick(model, &state, &mut moves, way.len()) else { break };
         let Some(next) = model.successor(&state, action) else { break };
         way.push(action);
         state = next.state;
-        if let Some(guarantee) = model.broken(&state).first() {
-            return (way, Some(*guarantee));
-        }
     }
-    (way, None)
+    (way, model.broken(&state).first().copied())
 }

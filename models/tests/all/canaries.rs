@@ -6,7 +6,7 @@ mod counter;
 
 use counter::{Counter, Keeps};
 use locklab_models::{
-    CheckOutcome, CheckReport, Limits, LockModel, ModelCheck, StepKind, shortest,
+    CheckOutcome, CheckReport, Limits, LockModel, ModelCheck, StepKind, WalkLimits, shortest,
 };
 use locklab_protocols::contract::{Erased, Fencing, Guarantee};
 use locklab_protocols::model::{Bounds, CrashingNodes, ModelConfig};
@@ -55,6 +55,15 @@ fn every_guarantee_that_is_watched_breaks_where_it_should() {
     for guarantee in configuration.watch {
         assert!(break_of(&report, guarantee).is_some(), "{guarantee} is not seen to break");
     }
+}
+
+#[test]
+fn a_violation_in_the_initial_state_is_found_by_the_search_and_by_a_walk() {
+    let mut configuration = counter(Keeps::TwoOwners, Bounds::default());
+    configuration.watch = vec![Guarantee::Agreement];
+    assert_eq!(break_of(&checked(&configuration), Guarantee::Agreement), Some(Vec::new()));
+    let walked = configuration.walk(WalkLimits { seed: 1, most: 1, longest: 10 }, &mut |_| true);
+    assert_eq!(walked.broken.map(|it| it.guarantee), Some(Guarantee::Agreement));
 }
 
 fn token_order(keeps: Keeps, bounds: Bounds) -> Option<Vec<String>> {

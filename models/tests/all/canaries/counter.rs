@@ -14,6 +14,8 @@ pub(crate) enum Keeps {
     Synced,
     /// There is no number to keep: everybody gets the same.
     Always1,
+    /// The number, unsynced, and the server starts with two owners.
+    TwoOwners,
 }
 
 /// The lock.
@@ -119,7 +121,9 @@ impl Protocol for Counter {
     }
 
     fn server(&self, _: ServerId, disk: &Kept) -> Giver {
-        Giver { keeps: self.keeps, last: disk.0, owners: Vec::new() }
+        let owners = if self.keeps == Keeps::TwoOwners { 1..3 } else { 0..0 };
+        let owners = owners.map(|id| Owner::first(ClientId(id))).collect();
+        Giver { keeps: self.keeps, last: disk.0, owners }
     }
 
     fn client(&self, id: ClientId, (): &()) -> Taker {

@@ -49,12 +49,17 @@ pub(super) fn broken_rule(step: &Step<'_, RaftServer>) -> Option<&'static str> {
         Input::Message { from: NodeId::Server(from), body } => Message::of(*from, body),
         _ => None,
     };
-    let sent = step.sent().into_iter().filter_map(|(to, body)| match to {
+    let sent = step.sent();
+    let answered = Vec::from_iter(sent.iter().filter_map(|sent| match sent {
+        (NodeId::Client(client), RaftMessage::Holder(_)) => Some(u64::from(client.0)),
+        _ => None,
+    }));
+    let sent = sent.into_iter().filter_map(|(to, body)| match to {
         NodeId::Server(to) => Message::of(to, body),
         _ => None,
     });
     let messages = [input.unwrap_or(Message::NONE)].into_iter().chain(sent).collect();
-    RULES.broken_rule(&View { step, messages, tokens: new_tokens(step) })
+    RULES.broken_rule(&View { step, messages, tokens: new_tokens(step), answered })
 }
 
 /// Returns true if a new server has the persistent state of this disk, and no other knowledge.
@@ -95,6 +100,8 @@ struct View<'a> {
     step: &'a Step<'a, RaftServer>,
     messages: Vec<Message<'a>>,
     tokens: Vec<u64>,
+    /// The clients whose reads the step answers.
+    answered: Vec<u64>,
 }
 
 impl View<'_> {
@@ -123,6 +130,7 @@ impl View<'_> {
     fn of_server(&self, server: &RaftServer, function: &str, arguments: &[u64]) -> Value {
         let log = server.log();
         let id = |number: u64| ServerId(number as u32);
+        let read = |client| server.reads().iter().find(|it| u64::from(it.client.0) == client);
         match (function, arguments, &server.state) {
             ("term", [], _) => server.current_term().0.into(),
             ("voted-for", [], _) => server.voted_for().map_or(NOBODY, |it| it.0.into()).into(),
@@ -139,7 +147,16 @@ impl View<'_> {
             ("matched", &[follower], State::Leader(leader)) => {
                 leader.followers.get(&id(follower)).map_or(0, |it| it.match_index.0).into()
             }
-            ("matched", _, _) => 0.into(),
+            ("confirmed", &[follower], State::Leader(leader)) => {
+                leader.followers.get(&id(follower)).map_or(0, |it| it.round).into()
+            }
+            ("rounds", [], State::Leader(leader)) => leader.round.into(),
+            ("matched" | "confirmed" | "rounds", _, _) => 0.into(),
+            ("awaits", &[client], _) => read(client).map_or(0, |it| it.round).into(),
+            ("has-read-index", &[client], _) => {
+                read(client).is_some_and(|it| it.read_index.is_some()).into()
+            }
+            ("answers", [client], _) => self.answered.contains(client).into(),
             ("sends", &[message], _) => (message > INPUT).into(),
             ("grants", [token], _) => self.tokens.contains(token).into(),
             ("voters", [], _) => mask(server.configuration()).into(),
@@ -162,6 +179,10 @@ impl Abstraction for View<'_> {
         match sort {
             "Server" => (1..=servers).collect(),
             "Servers" => (0..1 << servers).collect(),
+            "Client" => {
+                let reading = self.step.after.reads().iter().map(|read| read.client.0.into());
+                reading.chain(self.answered.iter().copied()).collect()
+            }
             "Message" => (INPUT + 1..INPUT + self.messages.len() as u64).collect(),
             _ => self.indexes(),
         }

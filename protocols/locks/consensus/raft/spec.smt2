@@ -210,3 +210,30 @@
                     (<= (changed-at after) (commit after))
                     (has (log after) (commit after) (term after))))
   :named |membership changes by one server, after a commit in this term and of the last change|))
+
+;;; Reads (section 6.4 of the dissertation). They issue no token, so the proof does not need them.
+
+(declare-sort Client 0)
+(declare-fun rounds (State) Int)                ; the number of a leader's broadcasts
+(declare-fun confirmed (State Server) Int)      ; the last one that this server has answered
+(declare-fun awaits (State Client) Int)         ; the one that this client's read waits for; 0 without a read
+(declare-fun has-read-index (State Client) Bool)
+(declare-fun answers (State Client) Bool)       ; the step to this state answered the read
+
+(assert (! (forall ((c Client))
+             (=> (and (< 0 (awaits after c)) (distinct (awaits before c) (awaits after c)))
+                 (< (rounds before) (awaits after c))))
+  :named |a read waits for a broadcast that is sent after it arrives|))
+
+(assert (! (forall ((c Client))
+             (=> (answers after c)
+                 (and (was leader) (< 0 (awaits before c))
+                      (exists ((q Servers))
+                        (and (is-majority q)
+                             (forall ((v Server))
+                               (=> (member v q) (or (= v self) (<= (awaits before c) (confirmed after v))))))))))
+  :named |a read is answered only after a majority has answered its broadcast|))
+
+(assert (! (forall ((c Client))
+             (=> (or (answers after c) (has-read-index after c)) (has (log after) (commit after) (term after))))
+  :named |a leader reads only after a commit in its own term|))

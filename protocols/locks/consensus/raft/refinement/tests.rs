@@ -2,9 +2,9 @@
 
 use super::*;
 use crate::raft::log::Term;
-use crate::raft::message::{AppendEntries, Appended, Election, RequestVote, Vote};
-use crate::raft::{Raft, RaftTimer};
-use locklab_contract::prelude::{Effects, InputOf, Node, Protocol};
+use crate::raft::message::{AppendEntries, Appended, Election, Holder, Query, RequestVote, Vote};
+use crate::raft::{Raft, RaftTimer, Read};
+use locklab_contract::prelude::{ClientId, Effects, InputOf, LockId, Node, Protocol};
 use std::sync::Arc;
 
 #[derive(Clone)]
@@ -113,5 +113,18 @@ fn membership_changes_only_through_the_log_and_after_a_commit() {
     idle.breaks("latest configuration", |it| it.after.configuration.1 = fewer());
     idle.breaks("membership changes", |it| {
         it.after.leader().expect("it leads").proposals.push(Proposal::Configuration(fewer()));
+    });
+}
+
+#[test]
+fn a_read_needs_a_later_broadcast_and_a_commit_of_the_current_term() {
+    let body = RaftMessage::Query(Query { number: 1, lock: LockId(1) });
+    let asked = Taken::new(&election().after, Input::Message { from: ClientId(1).into(), body });
+    let read: fn(&mut Taken) -> &mut Read = |it| &mut it.after.leader().expect("it leads").reads[0];
+    asked.breaks("after it arrives", |it| read(it).round -= 1);
+    asked.breaks("reads only after a commit", |it| read(it).read_index = Some(Index(0)));
+    asked.breaks("a majority has answered", |it| {
+        let holder = Holder { number: 1, lock: LockId(1), holder: None };
+        it.effects.send(ClientId(1), RaftMessage::Holder(holder));
     });
 }
