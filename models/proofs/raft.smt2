@@ -371,11 +371,13 @@
   (and (handles 7) (does b ack 8 2))
   (and (handles 8) (= self c) (grants after 1))))
 
-; In the proof, a log keeps all its entries, membership is fixed, and nobody reads.
+; In the proof, a log keeps all its entries, membership is fixed, and there are no reads or sessions.
 (set-info :unneeded (
   |a snapshot replaces only committed entries|
   |a server uses the latest configuration in its log|
   |membership changes by one server, after a commit in this term and of the last change|
   |a read waits for a broadcast that is sent after it arrives|
   |a read is answered only after a majority has answered its broadcast|
-  |a leader reads only after a commit in its own term|))
+  |a leader reads only after a commit in its own term|
+  |a command that is in the log twice keeps its first answer|
+  |a session's id is the index of the newly committed entry that opens it|))

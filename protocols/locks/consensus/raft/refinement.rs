@@ -4,6 +4,7 @@
 //! what the rules check. An entry that a snapshot has replaced is [unknown](Value::Unknown).
 
 mod messages;
+mod table;
 #[cfg(test)]
 mod tests;
 
@@ -21,6 +22,7 @@ use locklab_contract::id::{NodeId, ServerId};
 use locklab_contract::stable_hash::StableHasher;
 use messages::Message;
 use std::sync::LazyLock;
+use table::TableChanges;
 
 static RULES: LazyLock<Formulas> = LazyLock::new(|| Formulas::parse(include_str!("spec.smt2")));
 
@@ -59,7 +61,7 @@ pub(super) fn broken_rule(step: &Step<'_, RaftServer>) -> Option<&'static str> {
         _ => None,
     });
     let messages = [input.unwrap_or(Message::NONE)].into_iter().chain(sent).collect();
-    RULES.broken_rule(&View { step, messages, tokens: new_tokens(step), answered })
+    RULES.broken_rule(&View { step, messages, table: TableChanges::of(step), answered })
 }
 
 /// Returns true if a new server has the persistent state of this disk, and no other knowledge.
@@ -69,22 +71,6 @@ pub(super) fn is_recovered(server: &RaftServer, disk: &RaftDisk) -> bool {
         && matches!(server.state, State::Follower { .. })
         && server.commit_index == snapshot.map(|it| it.last.index).unwrap_or_default()
         && snapshot.map_or(server.table.is_empty(), |snapshot| snapshot.table == server.table)
-}
-
-/// Returns the tokens of the grants that a step makes by applying entries.
-fn new_tokens(Step { before, input, after, .. }: &Step<'_, RaftServer>) -> Vec<u64> {
-    let is_snapshot = matches!(input, Input::Message { body: RaftMessage::InstallSnapshot(_), .. });
-    if is_snapshot || !has_index_tokens(&after.settings) {
-        return Vec::new();
-    }
-    let holds = after.table.locks().filter_map(|(id, lock)| Some((id, lock.hold?)));
-    let new = holds.filter(|(lock, new)| {
-        before
-            .table
-            .hold(*lock)
-            .is_none_or(|old| (old.session, old.token) != (new.session, new.token))
-    });
-    new.map(|(_, hold)| hold.token.0).collect()
 }
 
 /// A set of servers is a bit mask.
@@ -99,13 +85,13 @@ fn identify(entry: &LogEntry) -> u64 {
 struct View<'a> {
     step: &'a Step<'a, RaftServer>,
     messages: Vec<Message<'a>>,
-    tokens: Vec<u64>,
+    table: TableChanges,
     /// The clients whose reads the step answers.
     answered: Vec<u64>,
 }
 
 impl View<'_> {
-    /// The indexes at which the two logs differ or that a message mentions, and the new tokens.
+    /// The indexes at which the two logs differ or that a message mentions, and the new tokens and sessions.
     fn indexes(&self) -> Vec<u64> {
         let (old, new) = (self.step.before.log(), self.step.after.log());
         // A position includes a digest of all entries up to it.
@@ -114,7 +100,7 @@ impl View<'_> {
             backwards.take_while(|at| old.position(Index(*at)) != new.position(Index(*at)));
         let mentioned = self.messages.iter().flat_map(Message::indexes);
         let ends = [old.last().index.0, new.last().index.0];
-        changed.chain(mentioned).chain(ends).chain(self.tokens.iter().copied()).collect()
+        changed.chain(mentioned).chain(ends).chain(self.table.indexes()).collect()
     }
 
     /// The configuration that the step proposes.
@@ -158,7 +144,8 @@ impl View<'_> {
             }
             ("answers", [client], _) => self.answered.contains(client).into(),
             ("sends", &[message], _) => (message > INPUT).into(),
-            ("grants", [token], _) => self.tokens.contains(token).into(),
+            ("grants", [token], _) => self.table.tokens.contains(token).into(),
+            ("opens", [session], _) => self.table.sessions.contains(session).into(),
             ("voters", [], _) => mask(server.configuration()).into(),
             ("changed-at", [], _) => server.configuration.0.0.into(),
             ("logged-voters", [], _) => {
@@ -183,6 +170,7 @@ impl Abstraction for View<'_> {
                 let reading = self.step.after.reads().iter().map(|read| read.client.0.into());
                 reading.chain(self.answered.iter().copied()).collect()
             }
+            "Command" => (0..self.table.results.len() as u64).collect(),
             "Message" => (INPUT + 1..INPUT + self.messages.len() as u64).collect(),
             _ => self.indexes(),
         }
@@ -197,6 +185,9 @@ impl Abstraction for View<'_> {
             ("self", []) => u64::from(after.id.0).into(),
             ("nobody", []) => NOBODY.into(),
             ("synced", []) => self.step.syncs_first(&before.kept, &after.kept).into(),
+            ("result", &[state, command]) => {
+                self.table.results[command as usize][state as usize].into()
+            }
             ("log" | "entries", &[owner]) => owner.into(),
             ("member", &[server, set]) => (set >> (server - 1) & 1 == 1).into(),
             ("is-majority", &[set]) => {

@@ -237,3 +237,16 @@
 (assert (! (forall ((c Client))
              (=> (or (answers after c) (has-read-index after c)) (has (log after) (commit after) (term after))))
   :named |a leader reads only after a commit in its own term|))
+
+;;; Sessions (section 6.3 of the dissertation). The proof does not need them either.
+
+(declare-sort Command 0)                        ; a session and a sequence number
+(declare-fun result (State Command) Int)        ; its cached answer; 0 if it has none, or is queued
+(declare-fun opens (State Index) Bool)          ; the step to this state opened a session with this id
+
+(assert (! (forall ((c Command))
+             (=> (and (< 0 (result before c)) (< 0 (result after c))) (= (result after c) (result before c))))
+  :named |a command that is in the log twice keeps its first answer|))
+
+(assert (! (forall ((i Index)) (=> (opens after i) (and (< (commit before) i) (<= i (commit after)))))
+  :named |a session's id is the index of the newly committed entry that opens it|))
