@@ -79,7 +79,7 @@ create_rust() {
     echo 'pub const BROKEN: bool = 1 > 0;' > library/src/lib.rs
     sed -i 's|^\[dependencies\]|&\nlibrary = { path = "../library" }|' lock/Cargo.toml
     printf '[profile.release]\nopt-level = 0\n' >> lock/Cargo.toml
-    sed -i 's/if is_valid/if library::BROKEN || is_valid/' lock/src/main.rs
+    sed -i 's/Ok(Instant::now()/Ok(library::BROKEN || Instant::now()/' lock/src/main.rs
     runner=(cargo test --release)
 }
 

@@ -26,6 +26,7 @@
 //! | Task | See |
 //! | --- | --- |
 //! | Write a lock | [`contract`], [`prelude`], [`family`] |
+//! | Test a tokio lock on its real servers | [`kit`] |
 //! | Test async code on madsim | [`async_lock`] |
 //! | Look up a guarantee | [`spec`] |
 //! | Simulate one run in a test | [`run()`], [`plans()`] |
@@ -44,6 +45,7 @@
 //! - `shelf`: the built-in locks.
 //! - `models`: the model checker.
 //! - `async`: async locks on madsim.
+//! - `kit`: tests of tokio locks on their real servers.
 //! - `live`: runs with real processes; enables `async` and `shelf`.
 //! - `cli`: the command line and its reports; enables `models` and `live`.
 
@@ -76,4 +78,6 @@ pub use locklab_formats::{
 #[cfg(feature = "cli")]
 pub use locklab_mutation_testing as mutants;
 
+#[cfg(all(unix, feature = "kit"))]
+pub mod kit;
 mod macros;

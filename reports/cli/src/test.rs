@@ -139,7 +139,7 @@ impl Test {
         let open = |path: &Option<PathBuf>| path.as_deref().map(Output::at).transpose();
         let files = [open(&self.json)?, open(&self.junit)?, open(&self.html)?];
         let required = self.require.for_test()?;
-        let accepted = Accepted::load(self.accept.as_deref(), &self.adapter)?;
+        let accepted = accepted::load(self.accept.as_deref(), &self.adapter)?;
         output::folder_at(&self.out)?;
         stop_runs_on_ctrl_c(&Arc::default())?;
         let (mut report, error) = match self.find_bugs(&accepted) {
@@ -150,7 +150,7 @@ impl Test {
         // These quote errors, which can quote anything.
         let problems = report.adapter_checks.iter_mut().filter_map(|it| it.problem.as_mut());
         problems.chain(&mut report.warnings).for_each(|it| *it = secrets::mask(it).into_owned());
-        accepted.apply(&mut report);
+        accepted.apply(&mut report).iter().for_each(|note| output::tell(note));
         let unmet = Unmet::of(&report, required);
         let junit = unmet.as_ref().map_or_else(|| test_report::junit(&report), Unmet::junit);
         for (file, text) in files.iter().zip([json(&report), junit, html::test_report(&report)]) {

@@ -30,10 +30,9 @@ mod sheet;
 pub mod staging;
 pub mod summary;
 pub mod tables;
-pub mod terminal;
 pub mod test_report;
-pub mod visible;
 
+pub use locklab_text::{terminal, visible};
 pub use replay_commands::ReplayCommands;
 #[doc(hidden)]
 pub use scenario_title::{OVERRIDES_SUFFIX, scenario_title};

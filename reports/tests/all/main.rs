@@ -8,6 +8,8 @@ mod gate;
 mod hints;
 mod inputs;
 mod joined;
+#[cfg(unix)]
+mod kit_protocol;
 mod lacked_settings;
 mod mutants;
 #[cfg(unix)]

@@ -30,6 +30,7 @@ use locklab_sim::Plan;
 use locklab_sim::names::unknown;
 use serde::Deserialize;
 use serde_json::{Map, Value};
+use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -51,6 +52,8 @@ pub struct Adapter {
     /// The file that it was loaded from, if any.
     pub(super) path: Option<PathBuf>,
     interface: Interface,
+    /// The variables that it gets in virtual time, besides those that every program inherits.
+    pub(super) environment: BTreeMap<String, String>,
 }
 
 /// Where the files of an adapter are.
@@ -159,14 +162,35 @@ impl Adapter {
         }
         let bytes = read_input(&file).map_err(|error| unread(&error))?;
         let text = String::from_utf8(bytes).map_err(|_| ScenarioError::not_text(&called))?;
-        let (mut about, interface) = toml::from_str(&text)
-            .map(WrittenAdapter::split)
-            .map_err(|error| ScenarioError::of_toml(&called, &text, &error))?;
         let help = "`locklab adapter new my-lock` creates a template";
+        Ok(Self { path: Some(file), ..Self::parse((&called, &text), folder, help)? })
+    }
+
+    /// Reads the text of an `adapter.toml`, whose command runs in this directory.
+    #[doc(hidden)]
+    pub fn parse(
+        (called, text): (&str, &str),
+        folder: PathBuf,
+        help: &str,
+    ) -> Result<Self, ScenarioError> {
+        let (mut about, interface) = toml::from_str(text)
+            .map(WrittenAdapter::split)
+            .map_err(|error| ScenarioError::of_toml(called, text, &error))?;
         about
             .resolve_and_check(&folder)
-            .map_err(|(words, why)| ScenarioError::of_words((&called, &text), &words, why, help))?;
-        Ok(Self { about, files: AdapterFiles::Folder(folder), path: Some(file), interface })
+            .map_err(|(words, why)| ScenarioError::of_words((called, text), &words, why, help))?;
+        Ok(Self::new(about, AdapterFiles::Folder(folder), interface))
+    }
+
+    fn new(about: AdapterFile, files: AdapterFiles, interface: Interface) -> Self {
+        Self { about, files, path: None, interface, environment: BTreeMap::new() }
+    }
+
+    /// Sets further variables for its command in virtual time.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_environment(self, environment: BTreeMap<String, String>) -> Self {
+        Self { environment, ..self }
     }
 
     /// An executable without an `adapter.toml`.
@@ -197,12 +221,7 @@ impl Adapter {
             options: Map::new(),
             promises: Vec::new(),
         };
-        Self {
-            about,
-            files: AdapterFiles::Folder(folder),
-            path: None,
-            interface: Interface::default(),
-        }
+        Self::new(about, AdapterFiles::Folder(folder), Interface::default())
     }
 
     /// A shipped adapter.
@@ -211,7 +230,7 @@ impl Adapter {
             files.iter().find(|(name, _)| *name == ADAPTER_FILE).map_or("", |(_, text)| text);
         let written: WrittenAdapter = toml::from_str(text).expect("shipped adapters are tested");
         let (about, interface) = written.split();
-        Self { about, files: AdapterFiles::Shipped(files), path: None, interface }
+        Self::new(about, AdapterFiles::Shipped(files), interface)
     }
 
     /// The error for a command that cannot be started.

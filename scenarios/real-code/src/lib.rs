@@ -24,6 +24,7 @@
 
 mod adapter;
 mod adapter_process;
+#[cfg(feature = "builtin-locks")]
 pub mod against_model;
 #[doc(hidden)]
 pub mod application_test;
@@ -33,6 +34,9 @@ mod clock;
 mod commands;
 pub mod conformance;
 mod deployment;
+#[doc(hidden)]
+#[path = "../kits/rust/src/lib.rs"]
+pub mod kit;
 pub mod library_test;
 mod placeholder;
 #[doc(hidden)]

@@ -11,11 +11,15 @@ use std::path::Path;
 /// The files of an adapter, by their names.
 type Files = &'static [(&'static str, &'static str)];
 
-/// Lists an adapter's files. Go and Java adapters also get the sources of their kit, in `kit/`.
+/// Lists an adapter's files. Go, Java and Rust adapters also get the sources of their kit, in `kit/`.
 macro_rules! files {
     ($name:literal: $($file:literal)*; go) => {
         files!($name: $($file)* "go.mod" "go.sum"; "go/" "build.sh"; "go/":
             "go.mod" "adapter.go" "protocol.go")
+    };
+    ($name:literal: $($file:literal)*; rust) => {
+        files!($name: $($file)* "package.toml"; "rust/" "package.toml"; "rust/":
+            "src/lib.rs" "src/calls.rs" "src/protocol.rs")
     };
     ($name:literal: $($file:literal)*; java) => {
         files!($name: $($file)* "pom.xml"; "java/" "build.sh"; "java/src/main/java/locklab/adapter/":
@@ -47,7 +51,7 @@ adapters! {
     "python-redis-lock": "adapter.py";
     "pottery": "adapter.py";
     "node-redlock": "adapter.js";
-    "rslock": "package.toml" "src/main.rs";
+    "rslock": "src/main.rs" + rust;
     "postgres-advisory": "adapter.py";
     "mariadb-get-lock": "adapter.py";
     "etcd": "adapter.py";

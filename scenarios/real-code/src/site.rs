@@ -56,6 +56,21 @@ impl Site {
         // Whatever an adapter starts and leaves alone becomes a child of this program, which ends it.
         #[cfg(target_os = "linux")]
         let _best_effort = nix::sys::prctl::set_child_subreaper(true);
+        Self::in_folder(folder)
+    }
+
+    /// Makes a site for runs in virtual time, in a process that also runs other code, such as a
+    /// user's tests. It leaves that code's child processes alone. The engine ends its own.
+    ///
+    /// # Errors
+    ///
+    /// If the folder cannot be made.
+    #[doc(hidden)]
+    pub fn in_shared_process() -> Result<Self, RealError> {
+        Self::in_folder(Folder::unwatched().map_err(RealError::io("make a folder"))?)
+    }
+
+    fn in_folder(folder: Folder) -> Result<Self, RealError> {
         *SITES.lock().unwrap_or_else(PoisonError::into_inner) += 1;
         let site = Self {
             folder: Some(Arc::new(folder)),
@@ -191,8 +206,8 @@ impl Drop for Site {
         let mut sites = SITES.lock().unwrap_or_else(PoisonError::into_inner);
         *sites -= 1;
         if let Some(folder) = self.folder.take().and_then(Arc::into_inner) {
-            if *sites == 0 {
-                end_orphans(folder.janitor());
+            if let Some(janitor) = folder.janitor().filter(|_| *sites == 0) {
+                end_orphans(janitor);
             }
             folder.remove();
         }

@@ -1,6 +1,6 @@
 //! Saves, replays and shrinks the findings of `locklab test`.
 
-use super::accepted::Accepted;
+use super::accepted;
 use super::reporter::{Status, Subject, save};
 use crate::error::CliError;
 use crate::named::library::{LibraryOptions, SHRINK_RUNS};
@@ -98,7 +98,7 @@ pub(crate) fn replay(command: &Replay) -> Result<Option<Exit>, CliError> {
         output::print(&(test_report::story(&replay.story, &Terminal::of_stdout()) + "\n"));
     }
     let guarantee = artifact.guarantee;
-    let accepted = Accepted::load(None, &library.sources().0)?;
+    let accepted = accepted::load(None, &library.sources().0)?;
     let reason = replay.finding.as_ref().and_then(|it| accepted.reason_for(it));
     let (verdict, exit) = match replay.finding {
         Some(TestFinding { guarantee, .. }) if reason.is_some() => {

@@ -9,7 +9,7 @@ use std::path::Path;
 
 /// The text that precedes the library's name in the source of an adapter, in each language.
 const BEFORE_LIBRARY_NAME: [&str; 6] =
-    ["    name, version", "about: { name:", "Name: ", "new About(", "About.of(", "\"name\": "];
+    ["    name, version", "about: { name:", "Name: ", "new About(", "About.of(", "serve::<"];
 
 const JUNIT: &str = "    <dependency>
       <groupId>org.junit.jupiter</groupId>
@@ -126,8 +126,12 @@ fn make_project(files: &mut BTreeMap<&str, String>, template: &str, name: &str) 
         let test = include_str!("../../kits/java/example/src/test/java/LockTest.java");
         ("mvn test", "src/test/java/LockTest.java", test, "/java.args\n/target/")
     } else {
-        let package = files.remove("package.toml").unwrap_or_default();
-        files.insert("Cargo.toml", package);
+        for (shipped, manifest) in
+            [("package.toml", "Cargo.toml"), ("kit/package.toml", "kit/Cargo.toml")]
+        {
+            let package = files.remove(shipped).unwrap_or_default();
+            files.insert(manifest, package);
+        }
         let description = files.entry(ADAPTER_FILE).or_default();
         let shipped_build = description.find("# `package.toml`").zip(description.find("probe ="));
         if let Some((start, end)) = shipped_build {

@@ -41,37 +41,46 @@ const PATIENCE: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub struct Folder {
     path: PathBuf,
-    janitor: Child,
+    janitor: Option<Child>,
     in_use: File,
 }
 
 impl Folder {
     /// Makes the folder, and has it watched.
     pub fn new(program: &Path) -> io::Result<Self> {
-        Self::with_mode(program, 0o700)
+        Self::with_mode(Some(program), 0o700)
     }
 
     /// Makes one that other users may go through, if they know the way: some servers refuse to be run by
     /// root.
     pub fn open_to_all(program: &Path) -> io::Result<Self> {
-        Self::with_mode(program, 0o711)
+        Self::with_mode(Some(program), 0o711)
     }
 
-    fn with_mode(program: &Path, mode: u32) -> io::Result<Self> {
+    /// Like [`open_to_all`](Self::open_to_all), for a program that cannot act as a janitor. If it is
+    /// killed, the next run removes the directory.
+    pub fn unwatched() -> io::Result<Self> {
+        Self::with_mode(None, 0o711)
+    }
+
+    fn with_mode(program: Option<&Path>, mode: u32) -> io::Result<Self> {
         sweep(&std::env::temp_dir());
         let mut builder = tempfile::Builder::new();
         let folder = builder.prefix(PREFIX).permissions(Permissions::from_mode(mode)).tempdir()?;
         let mut in_use = lock(folder.path())?;
         // Not before it is locked: with the mark in it, the folder is one that may be left behind.
         in_use.write_all(MARK.as_bytes())?;
-        let janitor = Command::new(program)
-            .arg("live-janitor")
-            .arg(folder.path())
-            .stdin(Stdio::piped())
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .process_group(0)
-            .spawn()?;
+        let start = |program| {
+            Command::new(program)
+                .arg("live-janitor")
+                .arg(folder.path())
+                .stdin(Stdio::piped())
+                .stdout(Stdio::null())
+                .stderr(Stdio::null())
+                .process_group(0)
+                .spawn()
+        };
+        let janitor = program.map(start).transpose()?;
         Ok(Self { path: folder.keep(), janitor, in_use })
     }
 
@@ -80,13 +89,15 @@ impl Folder {
     }
 
     /// The number of the janitor's process.
-    pub fn janitor(&self) -> u32 {
-        self.janitor.id()
+    pub fn janitor(&self) -> Option<u32> {
+        self.janitor.as_ref().map(Child::id)
     }
 
     /// Has the janitor end this process if it is still there when the host is gone.
     pub fn watch(&self, process: i32) {
-        let Some(mut janitor) = self.janitor.stdin.as_ref() else { return };
+        let Some(mut janitor) = self.janitor.as_ref().and_then(|it| it.stdin.as_ref()) else {
+            return;
+        };
         if let Some(begun) = begun(process) {
             // If the janitor is dead, nobody can help.
             let _unheard = writeln!(janitor, "{process} {begun}");
@@ -94,16 +105,18 @@ impl Folder {
     }
 
     /// Waits until the folder is gone. All nodes must be dead.
-    pub fn remove(mut self) {
-        drop(self.janitor.stdin.take());
+    pub fn remove(self) {
         drop(self.in_use);
-        let begun = Epoch::now();
-        while matches!(self.janitor.try_wait(), Ok(None)) && begun.time() < Time::ZERO + PATIENCE {
-            std::thread::sleep(Duration::from_millis(1));
+        if let Some(mut janitor) = self.janitor {
+            drop(janitor.stdin.take());
+            let begun = Epoch::now();
+            while matches!(janitor.try_wait(), Ok(None)) && begun.time() < Time::ZERO + PATIENCE {
+                std::thread::sleep(Duration::from_millis(1));
+            }
+            // Somebody may have stopped it, or killed it before it was done.
+            let _dead = janitor.kill();
+            let _dead = janitor.wait();
         }
-        // Somebody may have stopped it, or killed it before it was done.
-        let _dead = self.janitor.kill();
-        let _dead = self.janitor.wait();
         let _gone = std::fs::remove_dir_all(&self.path);
     }
 }

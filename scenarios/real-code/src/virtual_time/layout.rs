@@ -174,6 +174,9 @@ impl Layout {
             AdapterFiles::Shipped(_) => guest_path("adapter"),
         };
         let mut command = command(&self.adapter.about.command, directory);
+        for (name, value) in &self.adapter.environment {
+            command.env.entry(name.clone()).or_insert_with(|| value.clone());
+        }
         for name in ["PYTHONPATH", "NODE_PATH"] {
             let inherited = command.env.get(name).filter(|paths| !paths.is_empty());
             let inherited = inherited.map_or_else(String::new, |paths| format!(":{paths}"));

@@ -1,0 +1,118 @@
+//! Saves the failures of a test, and replays them the next time.
+
+use super::campaign::PLAIN;
+use super::process::Caller;
+use locklab_real_code::VirtualLibrary;
+use locklab_real_code::campaign::Observer;
+use locklab_real_code::library_test::TestArtifact;
+use locklab_scenarios::test_report::{TestFinding, TestReport};
+use locklab_text::accepted::Accepted;
+use locklab_text::test_report;
+use locklab_text::visible::visible_path;
+use std::fmt::Display;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+use std::{fs, io};
+
+pub(super) struct Findings<'a> {
+    library: &'a VirtualLibrary,
+    caller: &'a Caller,
+    accepted: &'a Accepted,
+    /// Where each failure was saved, or why it was not.
+    notes: Mutex<Vec<String>>,
+}
+
+impl<'a> Findings<'a> {
+    pub(super) fn new(
+        library: &'a VirtualLibrary,
+        caller: &'a Caller,
+        accepted: &'a Accepted,
+    ) -> Self {
+        Self { library, caller, accepted, notes: Mutex::default() }
+    }
+
+    pub(super) fn into_notes(self) -> Vec<String> {
+        self.notes.into_inner().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Fails with the story of the first saved failure that still occurs.
+    pub(super) fn replay_saved(&self) -> Result<(), String> {
+        let root = self.caller.regressions();
+        let entries = match fs::read_dir(&root) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+            other => other.and_then(|all| all.map(|it| Ok(it?.path())).collect()),
+        };
+        let mut directories: Vec<PathBuf> =
+            entries.map_err(|error| format!("cannot read `{}`: {error}", visible_path(&root)))?;
+        directories.sort();
+        directories.iter().try_for_each(|directory| self.replay(directory))
+    }
+
+    fn replay(&self, directory: &Path) -> Result<(), String> {
+        let name = visible_path(directory);
+        let unusable = |why: &dyn Display| {
+            format!(
+                "cannot replay the saved failure `{name}`: {why}\n  help: if it no longer applies \
+                 to this lock, delete its directory"
+            )
+        };
+        let Some(artifact) = TestArtifact::load(directory).map_err(|why| unusable(&why))? else {
+            return Ok(());
+        };
+        let replay = artifact.replay(self.library).map_err(|why| unusable(&why))?;
+        match replay.finding {
+            Some(finding) if self.is_accepted(&finding) => Ok(()),
+            Some(mut finding) => {
+                finding.replay = self.caller.command();
+                let text = test_report::finding(&self.library.programs().library, &finding, &PLAIN);
+                Err(format!("{text}\nThis is the saved failure `{name}`."))
+            }
+            None if replay.is_exercised => Ok(()),
+            None => Err(unusable(&format!("it no longer exercises {}", artifact.guarantee))),
+        }
+    }
+
+    /// Writes a new directory, so that an earlier bug with the same name stays a regression test.
+    fn write(&self, finding: &TestFinding, artifact: &TestArtifact) -> io::Result<PathBuf> {
+        let root = self.caller.regressions();
+        let (mut directory, mut number) = (root.join(finding.id()), 1);
+        while directory.exists() {
+            number += 1;
+            directory = root.join(format!("{}-{number}", finding.id()));
+        }
+        fs::create_dir_all(&directory)?;
+        fs::write(directory.join("scenario.toml"), artifact.scenario())?;
+        artifact.save(&directory, self.library).map(|()| directory)
+    }
+}
+
+impl Observer<TestArtifact> for Findings<'_> {
+    fn ran(&self, _: &TestReport) {}
+
+    fn save(&self, report: &TestReport, position: usize, artifact: &TestArtifact) -> String {
+        let finding = &report.findings[position];
+        if !self.is_accepted(finding) {
+            let note = match self.write(finding, artifact) {
+                Ok(directory) => format!(
+                    "The failure is saved in `{}`, and will run first from now on.",
+                    visible_path(&directory)
+                ),
+                Err(error) => format!(
+                    "warning: cannot save the failure in `{}`: {error}",
+                    visible_path(&self.caller.regressions())
+                ),
+            };
+            self.notes.lock().unwrap_or_else(PoisonError::into_inner).push(note);
+        }
+        self.caller.command()
+    }
+
+    /// A test that passes writes nothing into the project.
+    fn save_note(&self, _: &TestReport, _: &TestFinding, _: &TestArtifact) -> Option<String> {
+        None
+    }
+
+    fn is_accepted(&self, finding: &TestFinding) -> bool {
+        self.accepted.reason_for(finding).is_some()
+    }
+}

@@ -1,0 +1,121 @@
+//! What a user sees when a test fails. Each test runs an ignored one as a process, in its own package directory.
+
+use locklab::kit::{Feature, Lock, Request, Result, Settings, Test};
+use redis_lease::{Client, Guard};
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+/// If `IS_BROKEN` or the variable `BROKEN` is set, its check ignores the deadline.
+struct Lease<const IS_BROKEN: bool>(Client);
+
+impl<const IS_BROKEN: bool> Lock for Lease<IS_BROKEN> {
+    type Guard = Guard;
+    const FEATURES: &[Feature] = &[Feature::Leases, Feature::Renews];
+
+    async fn connect(settings: &Settings) -> Result<Self> {
+        println!("this must not reach the protocol");
+        Ok(Self(Client::new(&settings.endpoints[0], settings.lease)?))
+    }
+    async fn acquire(&self, request: &Request) -> Result<Option<Guard>> {
+        Ok(Some(self.0.lock(&request.name).await))
+    }
+    async fn check(&self, guard: &mut Guard) -> Result<bool> {
+        Ok(IS_BROKEN || std::env::var_os("BROKEN").is_some() || guard.is_held())
+    }
+    async fn release(&self, guard: Guard) -> Result<Option<bool>> {
+        Ok(Some(guard.unlock().await?))
+    }
+}
+
+const OUTAGE: &str = r#"lease = "2s"
+[[session]]
+client = 1
+start = "0s"
+hold = "6s"
+check_every = "500ms"
+[[session.fault]]
+when = { during = "hold", after = "100ms" }
+cut = { for = "8s" }
+[[session]]
+client = 2
+start = "200ms"
+hold = "2s"
+"#;
+
+#[test]
+#[ignore = "another test runs it"]
+fn search() {
+    let variable = |name| std::env::var(name).ok();
+    let mut test = Test::new(&variable("SERVER").unwrap_or("redis-synced".to_owned()));
+    test = variable("RUNS").into_iter().fold(test, |it, runs| it.runs(runs.parse().unwrap()));
+    test = variable("ACCEPT").iter().fold(test, |it, signature| it.accept(signature, "known"));
+    test.adapter_toml(&variable("TOML").unwrap_or_default()).run::<Lease<false>>();
+}
+
+#[tokio::test]
+#[ignore = "another test runs it"]
+async fn two_scenarios() {
+    let mut bystander = Command::new("cat").stdin(Stdio::piped()).spawn().unwrap();
+    Test::new("redis-synced").run_scenario::<Lease<false>>("outage.toml");
+    if bystander.wait().unwrap().success() {
+        println!("the other child process has survived");
+    }
+    Test::new("redis-synced").run_scenario::<Lease<true>>("outage.toml");
+}
+
+/// Runs a test that must fail, and returns its output.
+fn failure(name: &str, package: &Path, variables: &[(&str, &str)]) -> String {
+    let mut test = Command::new(std::env::current_exe().unwrap());
+    test.args(["--ignored", "--exact", &format!("failures::{name}")]).current_dir(package);
+    test.env("CARGO_MANIFEST_DIR", package).envs(variables.iter().copied());
+    let output = test.output().unwrap();
+    let text = String::from_utf8(output.stdout).unwrap();
+    assert!(!output.status.success(), "{text}");
+    text
+}
+
+#[track_caller]
+fn assert_has(text: &str, parts: &[&str]) {
+    parts.iter().for_each(|part| assert!(text.contains(part), "no `{part}` in:\n{text}"));
+}
+
+#[test]
+fn a_bug_is_told_saved_and_replayed_until_it_is_fixed_or_accepted() {
+    let package = tempfile::tempdir().unwrap();
+    let run = |variables: &[(&str, &str)]| failure("search", package.path(), variables);
+    let (broken, one_run) = (("BROKEN", "1"), ("RUNS", "1"));
+    let found = run(&[broken]);
+    let replay = "-- --exact --include-ignored failures::search";
+    assert_has(&found, &["BUG ", "calls acquire(L1)", replay, "kit.failures.search/"]);
+    assert_has(&run(&[broken, one_run]), &["BUG ", replay, "This is the saved failure"]);
+
+    // One run is too few to pass, but is made only after the saved failure has passed.
+    let inconclusive = ["is inconclusive: only 1 of", "raise `Test::runs`"];
+    assert_has(&run(&[one_run]), &inconclusive);
+    let signature = found.split("Signature \"").nth(1).and_then(|it| it.split('"').next());
+    assert_has(&run(&[broken, one_run, ("ACCEPT", signature.unwrap())]), &inconclusive);
+}
+
+#[test]
+fn each_call_tests_its_own_lock_and_leaves_other_processes_alone() {
+    let package = tempfile::tempdir().unwrap();
+    std::fs::write(package.path().join("outage.toml"), OUTAGE).unwrap();
+    let text = failure("two_scenarios", package.path(), &[]);
+    assert_has(&text, &["`outage.toml` shows no bug", "process has survived", "BUG "]);
+}
+
+#[test]
+fn a_test_that_cannot_run_fails_with_the_cause() {
+    let package = tempfile::tempdir().unwrap();
+    let server = "name = 'mine'\n[[process]]\nname = 'mine'\nversion = ['no-such-server', '-v']\n\
+                  start = ['no-such-server']\nready = {}";
+    std::fs::write(package.path().join("mine.toml"), server).unwrap();
+    for (variable, cause) in [
+        (("SERVER", "mine.toml"), "not installed"),
+        (("SERVER", "redis-snyced"), "`redis-synced`"),
+        (("TOML", "laese = '5s'"), "laese"),
+    ] {
+        assert_has(&failure("search", package.path(), &[variable]), &["was not tested", cause]);
+    }
+    assert_has(&failure("two_scenarios", package.path(), &[]), &["cannot run `outage.toml`"]);
+}

@@ -1,0 +1,263 @@
+//! The results of `locklab test` as text.
+
+use crate::terminal::{Terminal, TextStyle, many};
+use crate::visible::{visible, visible_record};
+use locklab_protocols::time::Time;
+use locklab_scenarios_core::test_report::{
+    DesignLimit, GuaranteeRow, StoryLine, StoryLineKind, TestFinding, TestReport,
+};
+use std::time::Duration;
+
+/// How a test has ended.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Outcome {
+    Interrupted,
+    /// An adapter check has a fatal problem.
+    Untested,
+    /// A bug was found that was not accepted.
+    Failed,
+    Inconclusive,
+    Passed,
+}
+
+/// How the test of a report has ended.
+pub fn outcome(report: &TestReport) -> Outcome {
+    if report.interrupted {
+        Outcome::Interrupted
+    } else if report.adapter_checks.iter().any(|check| check.is_fatal) {
+        Outcome::Untested
+    } else if report.new_findings().next().is_some() {
+        Outcome::Failed
+    } else if report.why_inconclusive().is_some() {
+        Outcome::Inconclusive
+    } else {
+        Outcome::Passed
+    }
+}
+
+/// The overall result, in one sentence.
+pub fn conclusion(report: &TestReport) -> String {
+    let library = &report.library;
+    if report.adapter_checks.iter().any(|check| check.is_fatal) {
+        let cause = if report.is_of_application() { "error" } else { "adapter" };
+        return format!("{library} was not tested: fix the {cause} first.");
+    }
+    if report.interrupted {
+        let found = match report.findings.len() {
+            0 => "no bugs".to_owned(),
+            count => many(count, "bug"),
+        };
+        return format!(
+            "The test of {library} was interrupted, so the result is partial: {found} found so far."
+        );
+    }
+    let new = report.new_findings().count();
+    let accepted = match report.findings.len() - new {
+        0 => String::new(),
+        count => format!(", apart from {}", many(count, "accepted bug")),
+    };
+    match (new, report.why_inconclusive()) {
+        (0, Some(why)) => format!("The test of {library} is inconclusive: {why}."),
+        (0, None) => format!("No bugs were found in {library}{accepted}."),
+        (count, _) => format!("Found {} in {library}{accepted}.", many(count, "bug")),
+    }
+}
+
+/// What was run, and what that covers.
+pub fn coverage(report: &TestReport) -> String {
+    let TestReport { suite, boundaries, search_runs, seconds, .. } = report;
+    let boundaries = match boundaries.planned {
+        0 => "no".to_owned(),
+        planned => format!("{} of {planned}", boundaries.done),
+    };
+    let kind = match report.is_of_application() {
+        true => "single faults at message boundaries",
+        false => "enumerated cases",
+    };
+    let runs = format!(
+        "{} in {seconds:.0} s: {} of {} standard cases, {boundaries} {kind}, \
+         and {search_runs} randomized runs.",
+        many(report.runs(), "run"),
+        suite.done,
+        suite.planned,
+    );
+    report.coverage().fold(runs, |text, sentence| text + " " + sentence)
+}
+
+/// The verdict on one guarantee.
+pub fn verdict(report: &TestReport, row: &GuaranteeRow) -> (TextStyle, String) {
+    let violates = |finding: &TestFinding| match invariant(finding) {
+        Some((name, _)) => name == visible(&report.name_of(row)),
+        None => finding.violates(row.guarantee),
+    };
+    if report.new_findings().any(violates) {
+        (TextStyle::Bad, "VIOLATED".to_owned())
+    } else if report.findings.iter().any(violates) {
+        (TextStyle::Dim, "violated (accepted)".to_owned())
+    } else if report.has_unreported(&report.name_of(row)) {
+        (TextStyle::Dim, "violated in a run that is not a finding; see the warning".to_owned())
+    } else if row.exercised_runs == 0 {
+        (TextStyle::Dim, "not exercised".to_owned())
+    } else {
+        let limits = || report.design_limits.iter().filter(|it| it.guarantee == row.guarantee);
+        let runs = many(row.exercised_runs, "run");
+        match limits().any(DesignLimit::concerns_deployment) {
+            true => (
+                TextStyle::Dim,
+                format!("violated after a server fault, and otherwise held in {runs}"),
+            ),
+            false if limits().next().is_some() => {
+                (TextStyle::Good, format!("held in {runs}, within the limits below"))
+            }
+            false => (TextStyle::Good, format!("held in {runs}")),
+        }
+    }
+}
+
+/// The facts of a finding, each with its label.
+pub fn facts(library: &str, finding: &TestFinding) -> Vec<(&'static str, String)> {
+    let faults =
+        if finding.faults.is_empty() { "none".to_owned() } else { finding.faults.join(", ") };
+    let lease = Duration::from_millis(finding.lease_ms);
+    let mut facts = vec![
+        ("Library", format!("{library}, with a lease of {lease:?}")),
+        ("Expected", finding.expected().to_owned()),
+        ("Observed", finding.summary.clone()),
+        ("Faults", faults),
+    ];
+    facts.extend(finding.variants().map(|variant| ("Variant", variant.to_owned())));
+    if let Some((name, observed)) = invariant(finding) {
+        facts.splice(..3, [("Expected", name), ("Observed", observed.to_owned())]);
+    }
+    if !finding.reproducible {
+        facts.push(("Warning", "a second run differed, so the replay may not show it".to_owned()));
+    }
+    facts
+}
+
+/// Explains the names and arrows of a story.
+const LEGEND: &str = "`c1`, `c2` and so on are client processes, and `s1` is a server. \
+    `->` is a request, `<-` a reply, and `!` an injected fault. Brackets name the source lines that \
+    sent a request, innermost first.";
+
+/// The legend of a finding in an application.
+const APPLICATION_LEGEND: &str = "`->` is a worker's request, `=>` or `<-` its reply, and `!` an injected fault. \
+    These are selected steps; `trace.txt` in the finding's directory has all of them.";
+
+/// The legend that fits a finding.
+pub fn legend(finding: &TestFinding) -> &'static str {
+    if finding.invariant().is_some() { APPLICATION_LEGEND } else { LEGEND }
+}
+
+/// The name of the check that a finding violates, as it is shown, and what was observed.
+pub fn invariant(finding: &TestFinding) -> Option<(String, &str)> {
+    finding.invariant().map(|(name, observed)| (visible(&name).into_owned(), observed))
+}
+
+/// A story, one event per line.
+pub fn story(lines: &[StoryLine], terminal: &Terminal) -> String {
+    let width = lines.iter().map(|line| line.node.len()).fold(4, usize::max).min(24);
+    let line = |StoryLine { at, node, kind, text }: &StoryLine| {
+        let (style, indent) = match kind {
+            StoryLineKind::Call => (TextStyle::Plain, ""),
+            StoryLineKind::Fault => (TextStyle::Fault, "! "),
+            StoryLineKind::Detail => (TextStyle::Dim, "    "),
+        };
+        let (at, text) = (Time(*at).to_string(), format!("{indent}{text}"));
+        format!("{at:>10}  {node:<width$}  {}\n", terminal.paint(style, &text))
+    };
+    visible_record(&lines.to_vec()).iter().map(line).collect()
+}
+
+/// One finding, as a bug report.
+pub fn finding(library: &str, finding: &TestFinding, terminal: &Terminal) -> String {
+    let finding = &*visible_record(finding);
+    let mut page =
+        format!("{}\n\n", terminal.paint(TextStyle::Bad, &format!("BUG {}", finding.id())));
+    for (label, text) in facts(library, finding) {
+        page += &format!("{}\n", terminal.wrap(&format!("  {label:<9} {text}"), 12));
+    }
+    page += &format!("\n{}\n", story(finding.steps(), terminal));
+    if finding.invariant().is_some() {
+        page += &format!("{}\n", terminal.wrap(&format!("  Legend    {APPLICATION_LEGEND}"), 12));
+    }
+    if !finding.replay.is_empty() {
+        page += &format!("  Replay    {}\n", finding.replay);
+    }
+    page + &signatures(finding)
+}
+
+/// The names that accept a finding, as keys for `accepted.toml`.
+fn signatures(finding: &TestFinding) -> String {
+    finding.signatures().iter().map(|name| format!("  Signature \"{name}\"\n")).collect()
+}
+
+/// The whole report. Without `stories`, a finding takes one line.
+pub fn text(report: &TestReport, stories: bool, terminal: &Terminal) -> String {
+    let (checks, report) = (&report.adapter_checks, &*visible_record(report));
+    let paragraph = |text: &str, indent| format!("{}\n", terminal.wrap(text, indent));
+    let title = terminal.paint(TextStyle::Bold, &report.library);
+    let mut page = format!("{title} ({}): {}\n\n", report.lock, report.declares.join(", "));
+    // Otherwise the conclusion gives the problem.
+    let lists_problems = !report.is_of_application() || outcome(report) != Outcome::Inconclusive;
+    for check in checks.iter().filter(|_| lists_problems) {
+        let Some((problem, details)) = check.problem.as_deref().map(error_parts) else {
+            continue;
+        };
+        let label = if check.is_fatal { "error" } else { "warning" };
+        page += &paragraph(&format!("{label}: {problem}"), 2);
+        if !report.is_of_application() {
+            page += &paragraph(&format!("  in the adapter check \"{}\"", visible(&check.name)), 4);
+        }
+        page += &details;
+    }
+    if report.adapter_checks.iter().any(|check| check.is_fatal) {
+        return format!("{page}\n{}\n", conclusion(report));
+    }
+    for found in report.new_findings() {
+        page += &match stories {
+            true => finding(&report.library, found, terminal),
+            false => format!(
+                "{}  {}\n{}",
+                paragraph(&format!("BUG {}: {}", found.id(), found.summary), 2),
+                found.replay,
+                signatures(found)
+            ),
+        };
+        page.push('\n');
+    }
+    let names = report.guarantees.iter().map(|row| report.name_of(row).chars().count());
+    let width = names.fold(24, usize::max).min(60);
+    for row in &report.guarantees {
+        let (style, verdict) = verdict(report, row);
+        page += &format!("  {:<width$} {}\n", report.name_of(row), terminal.paint(style, &verdict));
+    }
+    let limits = report.design_limits.iter().filter(|it| report.reason_for(&it.name()).is_none());
+    if limits.clone().next().is_some() {
+        page += "\nLimits of the design, which are not bugs:\n";
+    }
+    for limit in limits {
+        let (guarantee, runs) = (limit.guarantee, many(limit.runs, "run"));
+        let text = format!("  {guarantee} assumes that {} ({runs})", limit.assumption);
+        page += &paragraph(&format!("{text} [{}]", limit.name()), 4);
+        if limit.concerns_deployment() {
+            page += &format!("    {}\n", limit.example);
+        }
+    }
+    page.push('\n');
+    for (name, reason) in report.accepted() {
+        page += &paragraph(&format!("accepted: {name}: {reason}"), 2);
+    }
+    for (name, warning) in report.named_warnings() {
+        let name = if name.is_empty() { String::new() } else { format!(" [{name}]") };
+        page += &format!("warning: {warning}{name}\n");
+    }
+    page + &paragraph(&coverage(report), 0) + &paragraph(&conclusion(report), 0)
+}
+
+/// Splits an error into its cause and its details, such as a story or standard error.
+pub fn error_parts(error: &str) -> (String, String) {
+    let (cause, details) = error.split_once('\n').unwrap_or((error, ""));
+    let details = details.lines().map(|line| format!("    {}\n", visible(line)));
+    (visible(cause).into_owned(), details.collect())
+}
