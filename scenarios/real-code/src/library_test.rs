@@ -37,6 +37,7 @@ mod plan;
 mod preparation;
 mod profile;
 mod progress;
+mod replies;
 mod runner;
 mod scenario_file;
 mod search;

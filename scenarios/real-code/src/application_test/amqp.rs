@@ -1,59 +1,11 @@
 //! What decoded AMQP traffic means for the steps of the work.
-//!
-//! Elsewhere, a reply concludes the last request. A broker sends deliveries and heartbeats unasked,
-//! and does not answer acknowledgements, so each write is judged by its own methods.
 
 use super::case::SECOND;
-use super::traffic::Effect;
 use crate::campaign::fault::Ticks;
-use crate::virtual_time::wire::CONTROL;
-
-/// The methods with which a client changes something, and gets no reply.
-const UNANSWERED: [&str; 4] = ["basic.publish", "basic.ack", "basic.nack", "basic.reject"];
-
-/// The other methods that move or delete messages.
-#[rustfmt::skip]
-const CHANGES: [&str; 11] = [
-    "basic.deliver", "basic.get-ok", "basic.return", "basic.recover", "basic.recover-ok", "queue.purge",
-    "queue.purge-ok", "queue.delete", "queue.delete-ok", "tx.commit", "tx.commit-ok",
-];
 
 /// RabbitMQ closes a silent connection after two or three heartbeat timeouts, and only then delivers
 /// its messages again.
 const SILENT_TIMEOUTS: Ticks = 3;
-
-/// The effect of one method, or `None` if the text is something else.
-fn method_effect(text: &str) -> Option<Effect> {
-    let name = text.split(' ').next()?;
-    if UNANSWERED.contains(&name) || CHANGES.contains(&name) {
-        return Some(Effect::Change);
-    }
-    match name.split_once('.') {
-        None => (text == "heartbeat").then_some(Effect::Chatter),
-        Some(("connection" | "channel", "close")) if text != name => Some(Effect::Read),
-        // It sets a timeout.
-        Some(("connection", "tune-ok")) => Some(Effect::Read),
-        Some(("connection" | "channel" | "confirm", _) | ("basic", "qos" | "qos-ok")) => {
-            Some(Effect::Chatter)
-        }
-        Some(("basic" | "exchange" | "queue" | "tx", _)) => Some(Effect::Read),
-        Some(_) => None,
-    }
-}
-
-/// The effect of a reply, or of a request if `reply` is empty. `None` if it is another protocol's.
-pub(super) fn effect(request: &str, reply: &str) -> Option<Effect> {
-    let is_amqp = |text: &str| text.split("; ").next().and_then(method_effect).is_some();
-    let own = if reply.is_empty() { request } else { reply };
-    let applies = is_amqp(own) && (request == CONTROL || is_amqp(request));
-    applies.then(|| own.split("; ").filter_map(method_effect).min())?
-}
-
-/// Whether a request has a change that no reply concludes.
-pub(super) fn is_unanswered(request: &str) -> bool {
-    let is_one = |text: &str| text.split(' ').next().is_some_and(|it| UNANSWERED.contains(&it));
-    effect(request, "").is_some() && request.split("; ").any(is_one)
-}
 
 /// How long the broker may keep the messages of a silent client, if a request sets that.
 pub(super) fn silence_limit(request: &str) -> Option<Ticks> {
@@ -65,7 +17,7 @@ pub(super) fn silence_limit(request: &str) -> Option<Ticks> {
 mod tests {
     use super::super::case::Fault;
     use super::super::traffic::{Effect, Message, effect, reply_shape, timeouts};
-    use super::is_unanswered;
+    use crate::campaign::effect::amqp::is_unanswered;
     use crate::campaign::fault::Action;
     use locklab_protocols::time::Time;
 

@@ -1,27 +1,16 @@
 //! What the workers' messages reveal: their kinds, their effects, and the timeouts in them.
 
-use super::amqp;
+pub(super) use crate::campaign::effect::{Effect, effect};
+
+use super::amqp::silence_limit;
 use super::case::{MAX_SIZE, SECOND};
+use crate::campaign::effect::amqp;
 use crate::campaign::fault::Ticks;
 use locklab_protocols::time::Time;
 use locklab_virtual_time::ConnectionId;
 
 /// The number of words that make up the shape of a request, and of a reply.
 const SHAPE_WORDS: (usize, usize) = (6, 3);
-
-/// The first words of the requests that only manage a connection.
-#[rustfmt::skip]
-const CHATTER: [&str; 14] = [
-    "auth", "begin", "client", "deallocate", "hello", "info", "login", "ping", "quit", "script", "show",
-    "startup", "terminate", "encryption",
-];
-
-/// The first words of the requests that change no data.
-#[rustfmt::skip]
-const READS: [&str; 21] = [
-    "commit", "exists", "get", "gets", "hget", "hgetall", "keys", "llen", "lrange", "mget", "pttl", "kv/range",
-    "rollback", "scan", "sismember", "smembers", "ttl", "watch", "zrangebyscore", "getdata", "getchildren",
-];
 
 /// One write between a worker and a node to which it has connected.
 #[derive(Clone, Debug)]
@@ -44,14 +33,6 @@ impl Message {
     pub(super) fn is_conclusion(&self) -> bool {
         !self.is_request || self.effect == Effect::Change && amqp::is_unanswered(&self.text)
     }
-}
-
-/// What a request, or the request of a reply, may have done. What is not recognised is a change.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Effect {
-    Change,
-    Read,
-    Chatter,
 }
 
 /// Whether a word is random Base64, whose punctuation would split it into what looks like names.
@@ -90,46 +71,6 @@ pub(super) fn reply_shape(request: &str, text: &str) -> String {
     format!("{} => {}{zero}", request_shape(request), outline(text, SHAPE_WORDS.1))
 }
 
-/// `reply` is empty for the request itself.
-pub(super) fn effect(request: &str, reply: &str) -> Effect {
-    if let Some(effect) = amqp::effect(request, reply) {
-        return effect;
-    }
-    let (request, reply) = (request.to_lowercase(), reply.to_lowercase());
-    let words = Vec::from_iter(request.split([' ', ';']).filter(|it| !["", "--"].contains(it)));
-    let first = words.first().copied().unwrap_or_default();
-    let is_setting = first == "set" && words.get(2).is_some_and(|it| ["=", "to"].contains(it));
-    let is_query = first == "select" || reply.starts_with("select ") || reply.contains("; select ");
-    // A function may change anything, unless it is one of the database's own.
-    let from = words.iter().position(|it| *it == "from");
-    let source = from.map_or(words.get(1), |at| words.get(at + 1));
-    let calls = first == "select"
-        && source.is_some_and(|it| it.find('(') > Some(0) && !it.starts_with("pg_"));
-    let is_void = ["update 0", "delete 0", "insert 0 0", "(error)", "error "]
-        .iter()
-        .any(|it| reply.starts_with(it));
-    let is_void = is_void
-        || ["(nil)", "[]"].contains(&&*reply)
-            && ["pop", "move", "xread"].iter().any(|it| first.contains(it))
-        || reply == "ok, rows affected: 0" && ["insert", "update", "delete"].contains(&first);
-    let writes = ["insert", "update", "delete", "exec"].iter().any(|it| words.contains(it))
-        && !request.contains("for update");
-    if is_void && !["auth", "client", "hello"].contains(&first) {
-        Effect::Read
-    } else if writes {
-        Effect::Change
-    } else if is_setting
-        || CHATTER.contains(&first) && !is_query
-        || request.ends_with(" bytes)") && request.len() < 10
-    {
-        Effect::Chatter
-    } else if READS.contains(&first) || is_query && !calls {
-        Effect::Read
-    } else {
-        Effect::Change
-    }
-}
-
 /// The durations in a request that may be leases or timeouts.
 pub(super) fn timeouts(text: &str) -> Vec<Ticks> {
     let text = text.to_lowercase();
@@ -141,7 +82,7 @@ pub(super) fn timeouts(text: &str) -> Vec<Ticks> {
     // These are the commands of etcd and memcached.
     let counts_seconds = text.contains("lease/")
         || ["add", "cas", "set", "touch"].contains(&word(Some(0))) && text.contains(" ttl=");
-    let mut found = Vec::from_iter(amqp::silence_limit(&text).map(f64::from));
+    let mut found = Vec::from_iter(silence_limit(&text).map(f64::from));
     for (at, own) in words.iter().enumerate() {
         let (number, suffix) =
             own.split_at(own.find(|it: char| it.is_alphabetic()).unwrap_or(own.len()));

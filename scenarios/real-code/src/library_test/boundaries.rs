@@ -84,7 +84,11 @@ pub(super) fn baselines(profile: &Profile, lease: Duration) -> Vec<Baseline> {
 }
 
 /// The 1-based positions and kinds of the messages that are worth a fault.
-fn boundaries(messages: &[MessageKind], phase: Phase, is_request: bool) -> Vec<(u32, MessageKind)> {
+pub(super) fn boundaries(
+    messages: &[MessageKind],
+    phase: Phase,
+    is_request: bool,
+) -> Vec<(u32, MessageKind)> {
     let messages = messages.iter().filter(|it| (it.phase, it.is_request) == (phase, is_request));
     let numbered: Vec<(u32, MessageKind)> = (1..).zip(messages.copied()).collect();
     let mut repeats = BTreeMap::new();
@@ -98,15 +102,10 @@ fn boundaries(messages: &[MessageKind], phase: Phase, is_request: bool) -> Vec<(
     chosen
 }
 
-/// The positions of the boundaries in a phase of the first session, where it has no rival.
-pub(super) fn positions(
-    baselines: &[(Baseline, History)],
-    phase: Phase,
-    is_request: bool,
-) -> Vec<u32> {
+/// The run in which the first session has no rival in this phase.
+pub(super) fn undisturbed(baselines: &[(Baseline, History)], phase: Phase) -> Option<&History> {
     let baseline = baselines.iter().find(|(baseline, _)| baseline.targets.contains(&(0, phase)));
-    let messages = baseline.map_or(&[][..], |(_, history)| &history.records[0].messages);
-    boundaries(messages, phase, is_request).into_iter().map(|(nth, _)| nth).collect()
+    baseline.map(|(_, history)| history)
 }
 
 /// A crash, a reset and a pause at each step, with the step's request. A step is a kind of request in

@@ -292,6 +292,7 @@ impl Driver<'_> {
                 is_request,
                 shape,
             }));
+            record.logged_at.extend(actor.phase.map(|_| self.history.log.len()));
         }
     }
 

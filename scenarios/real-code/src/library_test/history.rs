@@ -94,6 +94,8 @@ pub(super) struct Record {
     pub(super) crashed: Option<Time>,
     /// The client's messages during the session.
     pub(super) messages: Vec<MessageKind>,
+    /// The position of each of them in the history's log.
+    pub(super) logged_at: Vec<usize>,
 }
 
 #[derive(Clone, Debug)]

@@ -3,11 +3,12 @@
 //! In a hold, the first fault may mislead the library about its deadline, and the second makes it
 //! depend on that deadline. A rival takes the lock as soon as it can.
 
-use super::boundaries::{Baseline, positions};
+use super::boundaries::Baseline;
 use super::case::{Action, Case, LEASE, Phase, RECOVERY, Server, Session, Ticks, Trigger};
 use super::checker::DRIFT_PERCENT;
 use super::history::History;
 use super::profile::Profile;
+use super::replies::{FIRST_REPLIES, replies};
 use super::sequences::CLOCK_STEP;
 use super::suite::{self, EXPIRY, Workload, long_holder};
 use locklab_host::declaration::LockClass;
@@ -27,19 +28,7 @@ const MISLEADING: [Action; 7] = [
 /// What the request after a failure may suffer.
 const AFTER_FAILURE: [Action; 3] = [Action::Reset, Action::Delay(1200), Action::Crash];
 
-/// How many messages of a phase get a pair of faults.
-const MAX_POSITIONS: usize = 3;
-
 type Baselines = [(Baseline, History)];
-
-/// The first replies of a phase, and the last.
-fn replies(baselines: &Baselines, phase: Phase) -> Vec<u32> {
-    let mut all = positions(baselines, phase, false);
-    let last = all.pop();
-    all.truncate(MAX_POSITIONS - 1);
-    all.extend(last);
-    all
-}
 
 /// A holder that works for long after its lease could have ended.
 fn holder() -> Session {
@@ -104,7 +93,7 @@ pub(super) fn in_holds(profile: &Profile, lease: Duration, baselines: &Baselines
             let misled = holder().with(Phase::Acquire, Trigger::Reply(nth), action);
             workloads.push(vec![struck(misled, 10, cut), rival(800)]);
         }
-        for nth in replies(baselines, Phase::Hold).into_iter().take(MAX_POSITIONS - 1) {
+        for nth in replies(baselines, Phase::Hold).into_iter().take(FIRST_REPLIES) {
             // The next renewal begins when every server has had this one.
             let round = if profile.has_quorum { profile.servers as u32 } else { 1 };
             let next = Trigger::Request(nth.next_multiple_of(round) + 1);
