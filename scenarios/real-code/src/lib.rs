@@ -21,6 +21,10 @@
 //! through libc. A [`VirtualLibrary`] has neither limit.
 
 #![cfg(unix)]
+#![cfg_attr(
+    not(feature = "builtin-locks"),
+    expect(dead_code, reason = "`against_model` is the only user of some helpers")
+)]
 
 mod adapter;
 mod adapter_process;
