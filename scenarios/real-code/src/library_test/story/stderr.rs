@@ -55,7 +55,9 @@ fn summary<'a>(lines: impl Iterator<Item = &'a str>) -> Option<String> {
 }
 
 fn is_decoration(line: &str) -> bool {
-    ["Traceback (", "Node.js v", "... "].iter().any(|start| line.starts_with(start))
+    ["Traceback (", "Node.js v", "... ", "note: run with `RUST_BACKTRACE"]
+        .iter()
+        .any(|start| line.starts_with(start))
         || !line.contains(char::is_alphanumeric)
 }
 

@@ -101,3 +101,18 @@ fn threads_that_share_an_object_are_named() {
     run.history.records = vec![thread("c1.1"), thread("c1.2")];
     assert_eq!(texts(&run), ["(c1.1 and c1.2 are threads that share one lock object)"]);
 }
+
+#[test]
+fn a_rust_panic_keeps_its_message() {
+    let mut run = run();
+    let lines = [
+        "thread 'worker' panicked at src/lib.rs:89:47:",
+        "renewal failed",
+        "note: run with `RUST_BACKTRACE=1` environment variable to display a backtrace",
+    ];
+    run.history.log.extend(lines.map(|it| (at(10), Entry::Stderr(0, it.to_owned()))));
+    assert_eq!(
+        texts(&run),
+        ["stderr: thread 'worker' panicked at src/lib.rs:89:47: renewal failed"]
+    );
+}
