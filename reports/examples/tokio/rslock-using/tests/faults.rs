@@ -45,12 +45,15 @@ impl Lock for Using {
     }
 }
 
+// Both tests show the same bug in this release.
 #[test]
-fn survives_faults() {
+#[should_panic(expected = "BUG renewal-survives-errors")]
+fn the_search_finds_that_renewal_ends() {
     Test::new("redis-five").run::<Using>();
 }
 
 #[test]
+#[should_panic(expected = "BUG renewal-survives-errors")]
 fn a_reset_makes_the_extension_delete_the_lock() {
     Test::new("redis-five").run_scenario::<Using>("tests/reset-before-extension.toml");
 }
