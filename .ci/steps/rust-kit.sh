@@ -30,7 +30,7 @@ cargo test --locked --quiet --workspace --test faults
 
 # The default budget finds a deadline that counts from the reply, behind the messages that load a script.
 sed -i 's/send_replace(self.deadline(sent))/send_replace(self.deadline(Instant::now()))/' redis-lease/src/lib.rs
-if cargo test --locked --quiet --workspace --test faults --no-fail-fast > log 2>&1 || ! grep --quiet '^BUG notices-isolation' log; then
+if cargo test --locked --quiet --workspace --test faults -- --exact survives_faults > log 2>&1 || ! grep --quiet '^BUG notices-isolation' log; then
     cat log
     echo "the late deadline was not found" >&2
     exit 1

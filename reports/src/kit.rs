@@ -45,6 +45,7 @@ mod campaign;
 mod findings;
 mod process;
 
+#[doc(inline)]
 pub use locklab_real_code::kit::{Feature, Lock, Request, Result, Settings, serve};
 
 use process::Caller;

@@ -23,6 +23,6 @@ impl Lock for Advisory {
 }
 
 #[test]
-fn survives_faults() {
+fn advisory_lock_survives_faults() {
     Test::new("postgres").run::<Advisory>();
 }
