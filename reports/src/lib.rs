@@ -25,8 +25,9 @@
 //!
 //! | Task | See |
 //! | --- | --- |
+//! | Test a tokio lock on its real servers | [`kit`] |
 //! | Write a lock as a state machine | [`contract`], [`prelude`] |
-//! | Write a lock as async code | [`async_lock`] |
+//! | Write a lock as async code on madsim | [`async_lock`] |
 //! | Run fault scenarios in `cargo test` | [`fault_tests!`] |
 //! | Simulate one run | [`run()`], [`catalogue`] |
 //! | Build the command line for your own locks | [`main_with`] |
@@ -46,6 +47,7 @@
 //! - `builtin-locks`, or its alias `shelf`: the built-in locks.
 //! - `models`: the model checker.
 //! - `async`: async locks on madsim.
+//! - `kit`: tests of tokio locks on their real servers.
 //! - `live`: runs with real processes; enables `async` and `builtin-locks`.
 //! - `cli`: the command line and its reports; enables `models` and `live`.
 
@@ -80,4 +82,6 @@ pub use locklab_formats::{
 #[cfg(feature = "cli")]
 pub use locklab_mutation_testing as mutants;
 
+#[cfg(all(unix, feature = "kit"))]
+pub mod kit;
 mod macros;

@@ -21,9 +21,14 @@
 //! through libc. A [`VirtualLibrary`] has neither limit.
 
 #![cfg(unix)]
+#![cfg_attr(
+    not(feature = "builtin-locks"),
+    expect(dead_code, reason = "`against_model` is the only user of some helpers")
+)]
 
 mod adapter;
 mod adapter_process;
+#[cfg(feature = "builtin-locks")]
 pub mod against_model;
 #[doc(hidden)]
 pub mod application_test;
@@ -33,6 +38,9 @@ mod clock;
 mod commands;
 pub mod conformance;
 mod deployment;
+#[doc(hidden)]
+#[path = "../kits/rust/src/lib.rs"]
+pub mod kit;
 pub mod library_test;
 mod placeholder;
 #[doc(hidden)]
