@@ -15,8 +15,9 @@
 //!
 //! A line that starts with a space continues the previous one. `protocols` lists the locks to test,
 //! and `models` the models to check if they differ. `caught by` lists scenarios that are known to
-//! catch the mutant and are tried first, or `search`. For a `benign` change, `why` explains why it
-//! is harmless. For an `open` mutant, it explains why it is believed to be a bug and why nothing
+//! catch the mutant and are tried first, or else `search` or `check`. For a `benign` change, `why`
+//! explains why it is harmless.
+//! For an `open` mutant, it explains why it is believed to be a bug and why nothing
 //! catches it yet.
 //!
 //! A mutant for one family belongs in that family's directory, even if it patches shared code.
@@ -173,7 +174,7 @@ impl Mutant {
             why,
             protocols: list(&needed("protocols")?),
             models: take("models").map(|models| list(&models)),
-            known: list(&known).into_iter().filter(|name| name != "search").collect(),
+            known: list(&known).into_iter().filter(|it| it != "search" && it != "check").collect(),
             diff: diff.to_owned(),
         };
         if let Some((name, _)) = fields.pop_first() {

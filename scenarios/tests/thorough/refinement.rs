@@ -24,8 +24,7 @@ fn check(registry: &Registry, name: &str, scenario: &Scenario) -> bool {
         return false;
     }
     let outcome = lock.run(scenario, 1, Recording::Nothing);
-    let mut verdicts = outcome.verdicts.iter();
-    let (_, verdict) = verdicts.find(|it| it.0 == Guarantee::Agreement).expect("a verdict");
+    let verdict = &outcome.verdicts[&Guarantee::Agreement];
     assert!(!matches!(verdict, Verdict::Broken { .. }), "{name} in {}: {verdict:?}", scenario.name);
     *verdict == Verdict::Held
 }
