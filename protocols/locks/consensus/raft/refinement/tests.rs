@@ -80,7 +80,7 @@ fn a_vote_is_given_once_and_only_for_a_current_log() {
     };
     let voted = Taken::new(&election().after, request(1));
     voted.breaks("up to date", |it| it.input = request(0));
-    voted.breaks("at most one vote", |it| it.before.kept.current_term = Term(2));
+    voted.breaks("at most once in a term", |it| it.before.kept.current_term = Term(2));
 }
 
 #[test]
@@ -100,10 +100,12 @@ fn a_commit_needs_acknowledgements_of_the_current_term() {
 #[test]
 fn a_follower_does_only_what_its_leaders_message_supports() {
     let appended = Taken::new(&follower(), append(1, 0, 1));
-    appended.breaks("acknowledges only", |it| it.input = append(1, 5, 1));
+    appended.breaks("the entry before them matches", |it| it.input = append(1, 5, 1));
+    let repeated = Taken::new(&appended.after, append(1, 0, 1));
+    repeated.breaks("acknowledges only", |it| it.input = append(1, 5, 1));
     appended.breaks("its leader has committed", |it| it.after.commit_index = Index(1));
     Taken::new(&appended.after, append(2, 0, 2))
-        .breaks("conflicts", |it| it.input = append(2, 0, 1));
+        .breaks("takes its leader's entries", |it| it.input = append(2, 0, 1));
 }
 
 #[test]
