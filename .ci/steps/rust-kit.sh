@@ -17,9 +17,9 @@ cp -r reports/examples/tokio/. .rustfmt.toml "$scratch"
 cd "$scratch"
 sed -i "s|\"../../..\"|\"$root/reports\"|" ./*/Cargo.toml
 
-cargo tree --locked --workspace --prefix none > tree
-grep --quiet '^locklab-virtual-time ' tree
-if grep --extended-regexp '^(locklab-(locks-[a-z]+|models|formats|cli)|madsim) ' tree; then
+cargo tree --locked --workspace --prefix none > crates
+grep --quiet '^locklab-virtual-time ' crates
+if grep --extended-regexp '^(locklab-(locks-[a-z]+|models|formats|cli)|madsim) ' crates; then
     echo "the feature \`kit\` must not depend on these crates" >&2
     exit 1
 fi
