@@ -100,7 +100,11 @@ impl View<'_> {
             backwards.take_while(|at| old.position(Index(*at)) != new.position(Index(*at)));
         let mentioned = self.messages.iter().flat_map(Message::indexes);
         let ends = [old.last().index.0, new.last().index.0];
-        changed.chain(mentioned).chain(ends).chain(self.table.indexes()).collect()
+        let mut all =
+            Vec::from_iter(changed.chain(mentioned).chain(ends).chain(self.table.indexes()));
+        all.sort_unstable();
+        all.dedup();
+        all
     }
 
     /// The configuration that the step proposes.

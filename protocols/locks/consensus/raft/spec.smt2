@@ -241,7 +241,7 @@
 ;;; Sessions (section 6.3 of the dissertation). The proof does not need them either.
 
 (declare-sort Command 0)                        ; a session and a sequence number
-(declare-fun result (State Command) Int)        ; its cached answer; 0 if it has none, or is queued
+(declare-fun result (State Command) Int)        ; its cached answer; 0 if it is queued or acknowledged
 (declare-fun opens (State Index) Bool)          ; the step to this state opened a session with this id
 
 (assert (! (forall ((c Command))

@@ -34,7 +34,8 @@ impl TableChanges {
                 changes.sessions.push(id.0);
                 continue;
             };
-            let answers = earlier.answers.iter();
+            // A session forgets the answers that its client has acknowledged.
+            let answers = earlier.answers.range(session.answered_below..);
             let pairs = answers.filter_map(|(number, it)| Some([it, session.answers.get(number)?]));
             changes.results.extend(pairs.filter(|[was, is]| was != is).map(|it| it.map(result)));
         }
