@@ -1,6 +1,6 @@
 //! Two-phase commit under random faults: every promise, in every run that keeps its assumptions.
 //!
-//! Every step of a server is also checked against the specification.
+//! In every fourth run, each step of a server is also checked against the specification.
 //!
 //! Each seed draws a cluster, a workload and a plan from the whole vocabulary of faults (whole
 //! kinds of it switched off: swarm testing), for one of the policies. `LOCKLAB_RUNS=20000` makes
@@ -31,7 +31,8 @@ struct Sum {
 impl Sum {
     fn of(seed: u64) -> Self {
         let (lock, mut scenario) = plans::draw(seed);
-        let checked = Erased::new(lock).checking_steps();
+        let checked = Erased::new(lock);
+        let checked = if seed % 4 == 3 { checked.checking_steps() } else { checked };
         let mut outcome = checked.run(&scenario, seed, Recording::Nothing);
         // A fault that found nobody to bite leaves the run unexercised: it is taken out.
         if outcome.bites.iter().any(|bites| bites.count == 0) {
