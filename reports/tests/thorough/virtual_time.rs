@@ -237,12 +237,13 @@ fn shards_merge_into_the_whole_and_the_gate_repeats_it() {
 }
 
 /// Compares `ttl` alone and beside the library, and returns the second report.
-fn compare_beside_a_library(project: &Project, options: &str) -> Report {
+fn compare_beside_a_library(project: &Project, options: &str, code_alone: i32) -> Report {
     let report = |locks: &str, file: &str, code| {
         project.run(&format!("compare {locks} --json {file}{options}"), code);
         Report::from_json(&project.read(file)).unwrap()
     };
-    let (alone, both) = (report("ttl", "ttl.json", 0), report("ttl --adapter small", "r.json", 1));
+    let alone = report("ttl", "ttl.json", code_alone);
+    let both = report("ttl --adapter small", "r.json", 1);
     assert!(alone.measures.iter().all(|row| both.measures.contains(row)));
     for question in Question::ALL {
         assert_eq!(Answer::of(&both, "ttl", question), Answer::of(&alone, "ttl", question));
@@ -252,14 +253,15 @@ fn compare_beside_a_library(project: &Project, options: &str) -> Report {
 
 #[test]
 fn a_simulated_lock_runs_its_own_scenarios_beside_a_library() {
-    compare_beside_a_library(&Project::plain(), " --seeds 1");
+    // One seed leaves some expected violations undecided.
+    compare_beside_a_library(&Project::plain(), " --seeds 1", 3);
 }
 
 #[test]
 #[ignore = "takes minutes; `.ci/extended` runs it"]
 fn a_column_has_its_own_seeds_beside_a_library_and_the_gate_repeats_both() {
     let project = Project::plain();
-    let both = compare_beside_a_library(&project, "");
+    let both = compare_beside_a_library(&project, "", 0);
     assert_eq!(Answer::of(&both, "ttl", Question::HolderCrashes).unfenced.0, Safety::Safe);
     let of_library = Vec::from_iter(both.measures.iter().filter(|row| row.protocol != "ttl"));
     assert!(of_library.len() < 40 && of_library.iter().all(|row| row.runs == 5));
