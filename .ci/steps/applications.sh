@@ -16,16 +16,16 @@ if [ "${1:-}" = compiled ]; then
     exit
 fi
 
-# Prints the manual's recipes, with each TOML block replaced by the file that is linked before it, without its opening comment.
+# Prints the manual's recipes, with the first TOML block after a file's link replaced by that file, without its opening comment.
 recipes_from_files() {
     awk '
         match($0, /scenarios\/applications\/[^)]*app\.toml/) { file = substr($0, RSTART, RLENGTH) }
         /^```$/ { in_block = 0 }
         !in_block { print }
-        /^```toml$/ {
+        /^```toml$/ && file != "" {
             in_block = 1
             has_begun = 0
-            while (file != "" && (getline line < file) > 0) if (has_begun += line !~ /^(#|$)/) print line
+            while ((getline line < file) > 0) if (has_begun += line !~ /^(#|$)/) print line
             file = ""
         }' docs/how-to/recipes.md
 }

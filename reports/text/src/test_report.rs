@@ -104,7 +104,7 @@ pub fn verdict(report: &TestReport, row: &GuaranteeRow) -> (TextStyle, String) {
         match limits().any(DesignLimit::concerns_deployment) {
             true => (
                 TextStyle::Dim,
-                format!("violated after a server fault, and otherwise held in {runs}"),
+                format!("held in {runs}, but not after a server fault; see the limits below"),
             ),
             false if limits().next().is_some() => {
                 (TextStyle::Good, format!("held in {runs}, within the limits below"))
@@ -125,6 +125,7 @@ pub fn facts(library: &str, finding: &TestFinding) -> Vec<(&'static str, String)
         ("Observed", finding.summary.clone()),
         ("Faults", faults),
     ];
+    facts.extend(finding.consequences().map(|event| ("Later", event.to_owned())));
     facts.extend(finding.variants().map(|variant| ("Variant", variant.to_owned())));
     if let Some((name, observed)) = invariant(finding) {
         facts.splice(..3, [("Expected", name), ("Observed", observed.to_owned())]);
@@ -173,7 +174,7 @@ pub fn story(lines: &[StoryLine], terminal: &Terminal) -> String {
 pub fn finding(library: &str, finding: &TestFinding, terminal: &Terminal) -> String {
     let finding = &*visible_record(finding);
     let mut page =
-        format!("{}\n\n", terminal.paint(TextStyle::Bad, &format!("BUG {}", finding.id())));
+        format!("{}\n\n", terminal.paint(TextStyle::Bad, &format!("BUG {}", finding.title())));
     for (label, text) in facts(library, finding) {
         page += &format!("{}\n", terminal.wrap(&format!("  {label:<9} {text}"), 12));
     }
@@ -192,12 +193,29 @@ fn signatures(finding: &TestFinding) -> String {
     finding.signatures().iter().map(|name| format!("  Signature \"{name}\"\n")).collect()
 }
 
+/// The verdict on a library, and the limit that its users most need to know.
+fn opening(report: &TestReport, terminal: &Terminal) -> String {
+    if report.is_of_application() || outcome(report) == Outcome::Untested {
+        return String::new();
+    }
+    let mut page = format!("{}\n\n", terminal.wrap(&conclusion(report), 0));
+    let mut limits =
+        report.design_limits.iter().filter(|it| report.reason_for(&it.name()).is_none());
+    if let Some(limit) = limits.find(|it| it.concerns_overruns()) {
+        let advice = "Like every lock of its class, it can have two holders: one that is paused or \
+                      overruns its lease is not alone. Protect the data with a fencing token.";
+        page += &format!("{}\n  {}\n\n", terminal.wrap(advice, 0), limit.example);
+    }
+    page
+}
+
 /// The whole report. Without `stories`, a finding takes one line.
 pub fn text(report: &TestReport, stories: bool, terminal: &Terminal) -> String {
     let (checks, report) = (&report.adapter_checks, &*visible_record(report));
     let paragraph = |text: &str, indent| format!("{}\n", terminal.wrap(text, indent));
     let title = terminal.paint(TextStyle::Bold, &report.library);
-    let mut page = format!("{title} ({}): {}\n\n", report.lock, report.declares.join(", "));
+    let mut page = opening(report, terminal);
+    page += &format!("{title} ({}): {}\n\n", report.lock, report.declares.join(", "));
     // Otherwise the conclusion gives the problem.
     let lists_problems = !report.is_of_application() || outcome(report) != Outcome::Inconclusive;
     for check in checks.iter().filter(|_| lists_problems) {
@@ -219,7 +237,7 @@ pub fn text(report: &TestReport, stories: bool, terminal: &Terminal) -> String {
             true => finding(&report.library, found, terminal),
             false => format!(
                 "{}  {}\n{}",
-                paragraph(&format!("BUG {}: {}", found.id(), found.summary), 2),
+                paragraph(&format!("BUG {}: {}", found.title(), found.summary), 2),
                 found.replay,
                 signatures(found)
             ),

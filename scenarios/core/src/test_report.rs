@@ -3,11 +3,14 @@
 mod accepted;
 mod application;
 mod cause;
+mod harm;
 mod remarks;
 mod signatures;
 mod variants;
 
 pub use cause::Cause;
+#[doc(hidden)]
+pub use harm::Harm;
 #[doc(hidden)]
 pub use signatures::BRIEF_OVERLAP;
 
@@ -316,6 +319,7 @@ impl TestReport {
         other.design_limits.into_iter().for_each(|limit| self.add_limit(limit));
         self.warnings.extend(other.warnings);
         self.reject(&new);
+        self.sort_findings();
         self.warnings.sort_unstable();
         self.warnings.dedup();
         self.interrupted |= other.interrupted;

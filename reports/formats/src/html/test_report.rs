@@ -35,7 +35,7 @@ pub fn test_report(report: &TestReport) -> String {
             }
             @if !report.findings.is_empty() {
                 ol class="findings" { @for (number, found) in (1..).zip(&report.findings) { li {
-                    a href={ "#finding-" (number) } { (found.id()) }
+                    a href={ "#finding-" (number) } { (found.title()) }
                     @if report.reason_for(&found.id()).is_some() { " (accepted)" }
                     ": " (prose(found.invariant().map_or(&found.summary, |(_, observed)| observed)))
                 } } }
@@ -72,7 +72,7 @@ pub fn test_report(report: &TestReport) -> String {
 
 fn finding(library: &str, number: usize, finding: &TestFinding) -> Markup {
     html! {
-        h2 id={ "finding-" (number) } { (number) ". " (finding.id()) }
+        h2 id={ "finding-" (number) } { (number) ". " (finding.title()) }
         dl class="facts" { @for (label, text) in facts(library, finding) { dt { (label) } dd { (prose(&text)) } } }
         @if !finding.replay.is_empty() { (command(&finding.replay)) }
         div class="timeline" {}

@@ -56,7 +56,7 @@ pub fn finding_markdown(
     (library, server): (&str, &str),
     scenario: &str,
 ) -> String {
-    let mut page = format!("# {}\n\n", escaped(&format!("{library}: {}", finding.id())));
+    let mut page = format!("# {}\n\n", escaped(&format!("{library}: {}", finding.title())));
     let mut facts = facts(library, finding);
     let locklab = env!("CARGO_PKG_VERSION");
     facts.insert(1, ("Tested with", format!("{server}, in the virtual time of Locklab {locklab}")));
@@ -86,7 +86,7 @@ fn fenced(language: &str, lines: &str) -> String {
 fn findings<'a>(all: impl Iterator<Item = &'a TestFinding>, label: &str, page: &mut String) {
     let start = page.len();
     for finding in all.take(MAX_LISTED) {
-        let text = escaped(&format!("{}: {}", finding.id(), finding.summary));
+        let text = escaped(&format!("{}: {}", finding.title(), finding.summary));
         let _ = writeln!(page, "- **{label}** {text}");
         if !finding.replay.is_empty() {
             write_command(page, &finding.replay);

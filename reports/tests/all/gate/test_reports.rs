@@ -126,7 +126,7 @@ fn a_guarantee_that_has_limits_does_not_simply_hold() {
     let mut limits = report()["design_limits"].clone();
     limits[0]["assumption"] = json!("no server restarts, because this deployment then loses locks");
     let directory = changed(&json!({ "design_limits": limits }));
-    expect(&directory, "report new.json", 1, "mutual-exclusion violated after a server fault");
+    expect(&directory, "report new.json", 1, "held in 9 runs, but not after a server fault");
     expect(&directory, "report new.json", 1, "c1 paused");
 }
 

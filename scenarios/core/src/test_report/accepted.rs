@@ -3,7 +3,7 @@
 //! An acceptance is a warning of the form `accepted NAME: REASON`, so it stays with a saved report.
 
 use super::remarks::is_remark;
-use super::{DesignLimit, TestFinding, TestReport};
+use super::{DesignLimit, Property, TestFinding, TestReport};
 
 /// The most words of a text that its name has.
 const NAME_WORDS: usize = 5;
@@ -24,6 +24,11 @@ impl DesignLimit {
     /// The name by which it is accepted.
     pub fn name(&self) -> String {
         format!("{}-assumes-{}", self.guarantee, name_of(&self.assumption))
+    }
+
+    /// True if it is the limit of every lease: a holder that is too slow is not alone.
+    pub fn concerns_overruns(&self) -> bool {
+        self.guarantee == Property::MutualExclusion && self.assumption.starts_with("a holder")
     }
 
     /// True if other servers would not have this limit. Its assumption then says so.

@@ -53,7 +53,7 @@ impl Cause {
     pub fn describe(self) -> &'static str {
         match self {
             Self::ReturnsInTime => "a call returns near its deadline",
-            Self::CallsSucceed => "a call does not fail without a fault",
+            Self::CallsSucceed => "a call does not fail unless a fault explains it",
             Self::ClientRecovers => "a client works again after its faults have ended",
             Self::ProcessSurvives => "the library does not end its process",
             Self::NamesIndependent => "locks with different names do not affect each other",

@@ -81,14 +81,14 @@ impl TestFinding {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::super::{Property, TestReport};
     use super::*;
 
     const LEAK: &str = "stall, fault in acquire after SETNX";
     const LONGER: &str = "stall, fault in acquire after SETNX, fault in hold";
 
-    fn finding(signatures: &[(&str, Option<&str>)]) -> TestFinding {
+    pub(in super::super) fn finding(signatures: &[(&str, Option<&str>)]) -> TestFinding {
         let mut finding = TestFinding {
             guarantee: Property::NoLeak,
             faults: vec!["crash".to_owned()],

@@ -1,7 +1,7 @@
 //! Other cases that seem to have the cause of a finding. They are remarks at the end of its story.
 
 use super::signatures::Signature;
-use super::{Property, StoryLine, StoryLineKind, TestFinding};
+use super::{Harm, Property, StoryLine, StoryLineKind, TestFinding};
 
 const PREFIX: &str = "also violates ";
 
@@ -11,9 +11,11 @@ fn variant(line: &StoryLine) -> Option<&str> {
 
 #[doc(hidden)]
 impl TestFinding {
-    /// The story without the variants and the signatures.
+    /// The story without the variants, the harms and the signatures.
     pub fn steps(&self) -> &[StoryLine] {
-        let is_step = |it: &&StoryLine| variant(it).is_none() && Signature::of(it).is_none();
+        let is_step = |it: &&StoryLine| {
+            variant(it).is_none() && Signature::of(it).is_none() && Harm::of(it).is_none()
+        };
         &self.story[..self.story.iter().take_while(is_step).count()]
     }
 
@@ -36,6 +38,9 @@ impl TestFinding {
         let replay = replay.map(|it| format!("; see `{it}`")).unwrap_or_default();
         let text = format!("{PREFIX}{} ({faults}): {}{replay}", other.guarantee, other.summary);
         self.story.push(StoryLine { at, node: String::new(), kind: StoryLineKind::Detail, text });
+        for (harm, evidence) in other.story.iter().filter_map(Harm::of) {
+            self.add_harm(harm, evidence);
+        }
     }
 
     /// Keeps what a finding that is counted as this one adds to it.

@@ -74,6 +74,7 @@ enum Lack {
     Check,
     TimedAcquire,
     LeaseSetting,
+    Waiting,
 }
 
 impl WrittenAdapter {
@@ -147,6 +148,11 @@ impl Adapter {
     /// the call at its deadline. The call keeps waiting, and a late grant is released at once.
     pub(crate) fn lacks_timed_acquire(&self) -> bool {
         self.interface.lacks.contains(&Lack::TimedAcquire)
+    }
+
+    /// Returns true if an acquire may give up long before its timeout.
+    pub(crate) fn lacks_waiting(&self) -> bool {
+        self.interface.lacks.contains(&Lack::Waiting)
     }
 
     /// Returns true if the adapter cannot set the lease, because the library or the servers fix it.

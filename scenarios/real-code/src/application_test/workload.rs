@@ -136,8 +136,6 @@ fn doubt(name: &str, problem: String) -> AdapterCheckRow {
 impl<'a> Workload<Runner<'a>> for Workers<'a> {
     type Purpose = ();
 
-    const NEEDS_EVERY_STANDARD_CASE: bool = true;
-
     fn random(&mut self) -> Option<((), Case)> {
         Some(((), self.search.next(self.application, &self.survey)))
     }

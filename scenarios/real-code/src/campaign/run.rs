@@ -94,6 +94,7 @@ pub(crate) fn run<R: Runner, W: Workload<R>>(
     let State { workload, schedule, mut tally, .. } =
         campaign.state.into_inner().unwrap_or_else(PoisonError::into_inner);
     tally.warn_of_unreported();
+    tally.report.sort_findings();
     if has_stopped_early {
         return stamp(tally.report, budget);
     }
@@ -145,14 +146,16 @@ impl<R: Runner, W: Workload<R>> Campaign<'_, R, W> {
 
     fn record_error(&self, job: Job<R::Case, W::Purpose>, error: &RealError) {
         let State { workload, schedule, tally, .. } = &mut *self.state();
-        tally.count(job.source);
         tally.missed_steps.extend(job.step);
+        match job.source {
+            Source::Standard => {
+                tally.report.add_doubt("a standard case ended early; see the warning");
+            }
+            source => tally.count(source),
+        }
         if !workload.ended_early(job.purpose) {
             schedule.charge(job.source, FAILED_RUN_STEPS);
             tally.ended_early(error);
-            if W::NEEDS_EVERY_STANDARD_CASE && job.source == Source::Standard {
-                tally.report.add_doubt("a standard case ended early; see the warning");
-            }
         }
     }
 

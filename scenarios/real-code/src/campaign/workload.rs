@@ -103,9 +103,6 @@ pub(crate) trait Workload<R: Runner>: Send {
     /// Why a case is run.
     type Purpose: Copy + Default + Send;
 
-    /// Whether one standard case that ends early makes the test inconclusive.
-    const NEEDS_EVERY_STANDARD_CASE: bool = false;
-
     /// The next case of the search, if there is a search.
     fn random(&mut self) -> Option<(Self::Purpose, R::Case)>;
 

@@ -232,9 +232,9 @@ fn second_acquire(history: &History) -> Option<(Duration, bool)> {
     Some((call.answered.unwrap_or(history.end).since(call.asked), call.is_granted()))
 }
 
-fn waits(Run { history, .. }: &Run, _: &Profile) -> Option<String> {
+fn waits(Run { history, .. }: &Run, profile: &Profile) -> Option<String> {
     let (wait, (took, is_granted)) = (history.records[1].wait, second_acquire(history)?);
-    (took > wait * 2 || took < wait / 4 && !is_granted).then(|| {
+    (took > wait * 2 || took < wait / 4 && !is_granted && !profile.lacks_waiting).then(|| {
         format!(
             "asked to wait for {wait:?}, it waited for {took:.3?}; `wait_ms` is in milliseconds"
         )

@@ -9,6 +9,7 @@ mod holds;
 mod liveness;
 mod ownership;
 mod reference;
+mod refusals;
 mod safety;
 mod servers;
 mod stalls;
@@ -23,7 +24,7 @@ use super::history::{Disturbance, History, Origin, Record};
 use super::profile::Profile;
 use holds::Hold;
 use locklab_protocols::time::Time;
-use locklab_scenarios_core::test_report::{Cause, Property};
+use locklab_scenarios_core::test_report::{Cause, Harm, Property};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The time that a library may take to react to something that it has observed.
@@ -112,6 +113,8 @@ pub(super) struct Violation {
     /// Further parts of its signature.
     pub(super) traits: Vec<&'static str>,
     pub(super) rank: Rank,
+    /// What it does to the application, unless that is a lesser fault.
+    pub(super) harm: Option<Harm>,
     /// When it began. Of several violations in a run, the earliest is taken as the cause.
     pub(super) at: Time,
     /// When it had become certain. The story ends there.
@@ -159,6 +162,7 @@ impl Violation {
             excusing_fault: None,
             traits: Vec::new(),
             rank: Rank::Cause,
+            harm: None,
             depends_on_timing: true,
         }
     }
@@ -206,9 +210,15 @@ pub(super) fn check(history: &History, profile: &Profile) -> Verdict {
         checker.check_ownership(&mut verdict);
         checker.check_liveness(&mut verdict);
         checker.check_calls(&mut verdict);
+        checker.check_refusals(&mut verdict);
         checker.check_traffic(&mut verdict);
     }
     calls::check_processes(history, &mut verdict);
     verdict.violations.extend(traffic::busy_loop(history));
+    for violation in verdict.violations.iter_mut().filter(|_| history.stays_taken) {
+        let is_leak = violation.property == Property::NoLeak
+            && matches!(violation.cause, None | Some(Cause::RenewalStops));
+        violation.harm = violation.harm.or(is_leak.then_some(Harm::StaysTaken));
+    }
     verdict
 }

@@ -16,6 +16,9 @@ pub(super) const CONFIRMATION_FACTOR: u32 = 5;
 /// Applications use leases of this length, so a library that loses one without any fault has a bug.
 const ORDINARY_LEASE: Duration = Duration::from_secs(10);
 
+/// Removing a fault can shift a poll or a renewal by this much.
+const SAME_MOMENT: Ticks = LEASE / 2;
+
 /// The number of nearby cases in which a violation may recur with the longer lease.
 const NEARBY_CONFIRMATIONS: usize = 6;
 
@@ -26,6 +29,25 @@ pub(super) fn recurrence<'a>(run: &'a Run, like: &Violation) -> Option<&'a Viola
         None => run.verdict.bug().filter(is_alike),
         Some(_) => run.verdict.violations.iter().find(is_alike),
     }
+}
+
+/// The bug of a run with fewer faults, if it does the same harm at the same moment. It may break
+/// another rule, because a rule can blame a fault that merely happened to precede the harm.
+pub(super) fn same_harm_with_fewer_faults<'a>(
+    run: &'a Run,
+    (original, like): (&Case, &Violation),
+) -> Option<&'a Violation> {
+    let guarantee = |it: &Violation| match it.property {
+        Property::RenewalSurvivesErrors => Property::HolderKeepsLock,
+        property => property,
+    };
+    let is_alike = |bug: &&Violation| {
+        bug.harm == like.harm
+            && (bug.harm.is_some() || guarantee(bug) == guarantee(like))
+            && bug.at.max(like.at).since(bug.at.min(like.at)) < run.history.ticks(SAME_MOMENT)
+    };
+    let has_fewer = run.case.faults().count() < original.faults().count();
+    run.verdict.bug().filter(|_| has_fewer && like.excuse.is_none()).filter(is_alike)
 }
 
 pub(super) fn is_stall(property: Property) -> bool {

@@ -4,7 +4,7 @@ use super::boundaries::{self, Baseline};
 use super::case::{Case, Start};
 use super::history::History;
 use super::profile::Profile;
-use super::{failover, pairs, sequences, suite};
+use super::{failover, pairs, repetitions, sequences, suite};
 use crate::line_protocol::v2::Mode;
 use std::time::Duration;
 
@@ -18,6 +18,7 @@ pub(super) fn cases(
     profile: &Profile,
     lease: Duration,
     baselines: &[(Baseline, History)],
+    at_deadlines: Vec<Case>,
 ) -> Vec<Case> {
     let (mut first, faulty) = sequences::cases(profile, lease);
     let in_holds = pairs::in_holds(profile, lease, baselines);
@@ -42,6 +43,8 @@ pub(super) fn cases(
         (3, in_holds),
         (3, pairs::in_quorums(profile, lease)),
         (3, faulty),
+        (1, repetitions::cases(profile, lease, baselines)),
+        (1, at_deadlines),
         (1, pairs::in_calls(profile, lease, baselines)),
         (2, failover::single_faults(profile, lease)),
         (3, as_reader.collect()),

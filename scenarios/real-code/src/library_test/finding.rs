@@ -32,6 +32,13 @@ pub(super) fn finding(run: &Run, violation: &Violation) -> TestFinding {
     let summary =
         release.into_iter().chain(sharing(run)).fold(summary, |all, it| format!("{all}; {it}"));
     let faults = run.history.injected().map(|fault| fault.action);
-    let finding = story::finding((violation.property, summary), faults, story_of(run, violation));
+    let mut finding =
+        story::finding((violation.property, summary), faults, story_of(run, violation));
+    violation.harm.into_iter().for_each(|harm| finding.add_harm(harm, None));
+    // The violation that explains a bug best need not be its worst consequence.
+    for other in run.verdict.violations.iter().filter(|it| it.excuse.or(violation.excuse).is_none())
+    {
+        other.harm.into_iter().for_each(|harm| finding.add_harm(harm, Some(&other.summary)));
+    }
     TestFinding { lease_ms: run.case.lease_ms, ..finding }
 }

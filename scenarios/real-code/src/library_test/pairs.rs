@@ -4,7 +4,7 @@
 //! depend on that deadline. A rival takes the lock as soon as it can.
 
 use super::boundaries::Baseline;
-use super::case::{Action, Case, LEASE, Phase, RECOVERY, Server, Session, Ticks, Trigger};
+use super::case::{Action, Case, LEASE, Phase, Server, Session, Ticks, Trigger};
 use super::checker::DRIFT_PERCENT;
 use super::history::History;
 use super::profile::Profile;
@@ -148,7 +148,6 @@ pub(super) fn in_quorums(profile: &Profile, lease: Duration) -> Vec<Case> {
             vec![struck(extending(profile), 50, fail(majority, PauseServer, 1500)), rival.clone()],
             vec![struck(long.clone(), 50, fail(minority, RestartServer, 100)), rival.clone()],
             vec![struck(long, 50, fail(minority, RestartServer, EXPIRY)), rival],
-            vec![down(RECOVERY + 2 * LEASE), Session::new(0, RECOVERY + 100, 50)],
         ]);
         servers.reverse();
     }

@@ -8,7 +8,7 @@ use super::profile::Profile;
 use super::runner::{Runner, Subject};
 use super::search::{Search, Twist};
 use super::workload::{Library, Purpose};
-use super::{adapter_checks, boundaries, enumeration, failover, follow_up, suite};
+use super::{adapter_checks, boundaries, deadlines, enumeration, failover, follow_up, suite};
 use crate::campaign::budget::Budget;
 use crate::campaign::run::{Plan, run, stamp, unprepared};
 use crate::campaign::schedule::{Job, Source};
@@ -117,7 +117,8 @@ fn plan<'a>(
     }
     let varies_lease = options.lease.is_none() && !profile.lacks_lease_setting;
     let short = follow_up::short_leases(&profile, lease).into_iter().filter(|_| varies_lease);
-    let mut others = enumeration::cases(&profile, lease, &baselines);
+    let at_deadlines = deadlines::cases(runner, lease)?;
+    let mut others = enumeration::cases(&profile, lease, &baselines, at_deadlines);
     others.retain(|case| jobs.iter().all(|job| job.case != *case));
     let enumerated = (short.map(|case| (Purpose::ShortLease, case)))
         .chain([(Purpose::NameSweep, follow_up::name_probe(lease))])

@@ -6,6 +6,7 @@ use crate::line_protocol::AdapterDescription;
 use crate::line_protocol::v2::Features;
 use locklab_host::declaration::{Declaration, LockClass};
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::time::Duration;
 
 /// The number of clients that contend for an exclusive lock: one holder and two waiters.
@@ -22,6 +23,8 @@ pub(super) struct Profile {
     pub(super) lacks_check: bool,
     /// True if the adapter ends a wait, and not the library.
     pub(super) lacks_timed_acquire: bool,
+    /// True if an acquire may give up long before its timeout.
+    pub(super) lacks_waiting: bool,
     /// True if the lease is the same whatever a case asks for.
     pub(super) lacks_lease_setting: bool,
     /// The lease of the test.
@@ -93,6 +96,11 @@ impl Profile {
     /// The number of clients that cases may use.
     pub(super) fn contenders(&self) -> usize {
         CONTENDERS + self.permits() - 1
+    }
+
+    /// The clients that take all permits of a semaphore but one.
+    pub(super) fn extra_holders(&self) -> Range<usize> {
+        CONTENDERS..self.contenders()
     }
 
     /// The contenders, followed by one auditor for each permit.

@@ -3,7 +3,7 @@
 use super::artifact::TestArtifact;
 use super::case::{Case, LOCKS, Start};
 use super::checker::{Verdict, Violation, check};
-use super::confirm::{confirm, recurrence};
+use super::confirm::{confirm, recurrence, same_harm_with_fewer_faults};
 use super::driver::{self, Setup, warm_up};
 use super::finding::finding;
 use super::history::History;
@@ -83,6 +83,7 @@ impl<'a> Subject<'a> {
             other_entry_points: others.cloned().collect(),
             lacks_check: adapter.lacks_check(),
             lacks_timed_acquire: adapter.lacks_timed_acquire(),
+            lacks_waiting: adapter.lacks_waiting(),
             lacks_lease_setting: adapter.lacks_lease_setting(),
             several_names: adapter.takes_several_names(),
             start_delay: adapter.start_delay(),
@@ -184,7 +185,9 @@ impl workload::Runner for Runner<'_> {
 
     fn reproduce(&mut self, case: Case, like: &Witness<Self>) -> Option<Witness<Self>> {
         let run = self.run(case).ok()?;
-        let violation = recurrence(&run, &like.violation)?.clone();
+        let violation = recurrence(&run, &like.violation)
+            .or_else(|| same_harm_with_fewer_faults(&run, (like.case(), &like.violation)))?
+            .clone();
         (violation.rank <= like.violation.rank).then_some(Witness { run, violation })
     }
 

@@ -1,7 +1,7 @@
 //! Turns a history into the story of a finding.
 //!
 //! Of a series of like calls or exchanges, only the first and the last are shown. Everything that is
-//! left out is counted in a remark at its place.
+//! left out is counted in a remark. A story that is still long is told with less detail.
 
 mod exchanges;
 mod stderr;
@@ -11,13 +11,30 @@ mod tests;
 pub(super) use exchanges::pattern;
 
 use super::checker::Violation;
-use super::history::{Entry, History, Role};
+use super::history::{Entry, History, Message, Role};
 use super::runner::Run;
 use super::signature::decisive_request;
 use crate::campaign::story::{Rank, Step, lines};
 use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::{StoryLine, StoryLineKind};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// A longer story is told with less detail, if that is possible.
+const MAX_LINES: usize = 60;
+
+/// The most lines of a series of calls that is recognised when it repeats.
+const MAX_PERIOD: usize = 24;
+
+/// Which exchanges a story shows.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Detail {
+    /// The first and the last of each kind with each server, between any two events of a client.
+    Full,
+    /// The first of each kind between any two events. All undecoded exchanges are of one kind.
+    Brief,
+    /// The first and the last of each of those kinds in the whole story.
+    Outline,
+}
 
 fn client_name(client: usize) -> String {
     format!("c{}", client + 1)
@@ -36,6 +53,17 @@ pub(super) fn sharing(Run { case, history, .. }: &Run) -> Vec<String> {
 
 /// The events up to `until`.
 pub(super) fn story(run: &Run, until: Time) -> Vec<StoryLine> {
+    fitted(run, until, None)
+}
+
+/// The most detailed story that is not too long. It includes the `decisive` request.
+fn fitted(run: &Run, until: Time, decisive: Option<&Message>) -> Vec<StoryLine> {
+    let tell = |detail| told(run, until, (detail, decisive));
+    let mut stories = [Detail::Full, Detail::Brief].into_iter().map(tell);
+    stories.find(|lines| lines.len() <= MAX_LINES).unwrap_or_else(|| tell(Detail::Outline))
+}
+
+fn told(run: &Run, until: Time, selection: (Detail, Option<&Message>)) -> Vec<StoryLine> {
     let history = &run.history;
     let log = &history.log[..history.log.partition_point(|(at, _)| *at <= until)];
     let mut remarks = sharing(run);
@@ -45,7 +73,7 @@ pub(super) fn story(run: &Run, until: Time) -> Vec<StoryLine> {
     let remark = |text| Step::event(Time::ZERO, "", StoryLineKind::Detail, &format!("({text})"));
     let mut steps: Vec<Step> = remarks.into_iter().map(remark).collect();
     steps.extend(events(log));
-    let exchanges = exchanges::steps(history, &steps, until);
+    let exchanges = exchanges::steps(history, &steps, until, selection);
     steps.extend(exchanges.into_iter().chain(stderr::steps(history, log)));
     steps.sort_by_key(|step| (step.at, step.rank));
     lines(steps)
@@ -54,8 +82,9 @@ pub(super) fn story(run: &Run, until: Time) -> Vec<StoryLine> {
 /// The events until a violation is evident, with a remark below the decisive step: a request if one
 /// can be blamed, or else the result with which the violation begins.
 pub(super) fn story_of(run: &Run, violation: &Violation) -> Vec<StoryLine> {
-    let mut lines = story(run, violation.evident_at);
-    let request = decisive_request(&run.history, violation).and_then(|(at, request, why)| {
+    let decisive = decisive_request(&run.history, violation);
+    let mut lines = fitted(run, violation.evident_at, decisive.map(|(_, request, _)| request));
+    let request = decisive.and_then(|(at, request, why)| {
         let (node, arrow) = (client_name(request.client), format!("-> s{} ", request.server + 1));
         let is_it =
             |it: &StoryLine| it.at == at.0 && it.node == node && it.text.starts_with(&arrow);
@@ -81,8 +110,8 @@ fn first_call(history: &History, client: usize) -> Option<Time> {
     calls.chain(failed.then_some(Time::ZERO)).min()
 }
 
-/// The calls and faults. A periodic call is left out if the one before and the one after it have the
-/// same result.
+/// The calls and faults. A call, or a series of calls, is left out if the one before and the one after
+/// it have the same results.
 fn events(log: &[(Time, Entry)]) -> Vec<Step> {
     let mut steps = Vec::new();
     let mut by_node: BTreeMap<&str, Vec<(usize, &str)>> = BTreeMap::new();
@@ -95,11 +124,24 @@ fn events(log: &[(Time, Entry)]) -> Vec<Step> {
         by_node.entry(node).or_default().push((steps.len(), text));
         steps.push(Step::event(*at, node, kind, text));
     }
-    for three_calls in by_node.values().flat_map(|all| all.windows(6)) {
-        let repeats = three_calls.iter().zip(&three_calls[2..]).all(|(a, b)| a.1 == b.1);
-        if repeats && three_calls[0].1.starts_with("calls ") {
-            steps[three_calls[2].0].text = Err("similar call");
-            steps[three_calls[3].0].text = Err("");
+    for own in by_node.values() {
+        let patterns = Vec::from_iter(own.iter().map(|(_, text)| pattern(text)));
+        let mut start = 0;
+        while start < own.len() {
+            let repeats = |period: &usize| {
+                let three = patterns.get(start..start + 3 * period);
+                three.is_some_and(|it| it[..2 * period] == it[*period..])
+            };
+            let periods = (2..=MAX_PERIOD).filter(|_| own[start].1.starts_with("calls "));
+            let Some(period) = periods.clone().find(repeats) else {
+                start += 1;
+                continue;
+            };
+            start += period;
+            for (step, text) in &own[start..start + period] {
+                steps[*step].text =
+                    Err(if text.starts_with("calls ") { "similar call" } else { "" });
+            }
         }
     }
     steps

@@ -2,6 +2,7 @@
 //!
 //! Times are in thousandths of the lease.
 
+use super::capacity;
 use super::case::{Action, Case, LEASE, Nested, Phase, RECOVERY, Server, Session, Ticks, Trigger};
 use super::profile::Profile;
 use crate::line_protocol::v2::Mode;
@@ -45,12 +46,14 @@ pub(super) fn cases(profile: &Profile, lease: Duration) -> Vec<Case> {
         let outsiders = contention().into_iter().filter(|it| it.iter().any(|it| it.client == 2));
         let mixed = outsiders.map(|it| as_threads(case(profile, lease, it), 2));
         cases.extend(mixed.map(|it| Case { shared: profile.features.shared_objects, ..it }));
+        cases.extend(long_timeouts(profile, lease));
     }
     if profile.features.shared_objects {
         let reused = basic.into_iter().map(|it| Case { shared: true, ..case(profile, lease, it) });
         cases.extend(reused);
     }
     cases.extend(server_restarts(profile).into_iter().map(|it| case(profile, lease, it)));
+    cases.extend(capacity::cases(profile, lease));
     cases
 }
 
@@ -59,8 +62,7 @@ pub(super) fn case(profile: &Profile, lease: Duration, mut sessions: Workload) -
     let first = sessions.first().cloned().unwrap_or_default();
     let others = sessions.iter().skip(1).map(|it| it.start + it.hold).max().unwrap_or(0);
     let hold = first.hold.max(others).min(long_hold(profile) * 2);
-    let extra = profile.contenders() + 1 - profile.permits()..profile.contenders();
-    sessions.extend(extra.map(|client| Session {
+    sessions.extend(profile.extra_holders().map(|client| Session {
         extend_every: first.extend_every,
         ..Session::new(client, 0, hold)
     }));
@@ -179,6 +181,17 @@ fn successions(profile: &Profile) -> Vec<Workload> {
         vec![first, session(1, 100, long_hold(profile)), probe(2, long_hold(profile))]
     };
     [None].into_iter().chain(reentry).map(after).collect()
+}
+
+/// Threads of one process wait behind each other. The time that a thread spends in that queue must
+/// count towards its timeout.
+fn long_timeouts(profile: &Profile, lease: Duration) -> Option<Case> {
+    const WAIT: Ticks = 4 * LEASE;
+    let holder = Some(long_holder(profile, 1, 0)).filter(|it| it.hold > LEASE)?;
+    let clients = [1].into_iter().chain(profile.extra_holders());
+    let holders = clients.map(|client| Session { client, hold: 2 * WAIT + 500, ..holder.clone() });
+    let thread = |holder| Session { holder, ..session(0, 50 + 100 * holder, 10).waiting(WAIT) };
+    Some(Case::new(lease, holders.chain((0..2).map(thread)).collect()))
 }
 
 /// Every order of readers and writers, and readers that come and go at different times.

@@ -229,6 +229,12 @@ fn undecoded(bytes: &[u8]) -> String {
     format!("({} bytes) {}", bytes.len(), runs.collect::<Vec<_>>().join(" "))
 }
 
+/// True if the text of a message only gives its size and the words in its bytes.
+pub(crate) fn is_undecoded(text: &str) -> bool {
+    let size = text.strip_prefix('(').and_then(|it| it.split_once(" bytes)"));
+    size.is_some_and(|(size, _)| size.parse::<usize>().is_ok())
+}
+
 /// A key or a value: as text if it is text, and otherwise with escapes.
 fn value(bytes: &[u8]) -> String {
     match str::from_utf8(bytes) {

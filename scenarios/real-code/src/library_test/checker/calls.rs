@@ -2,13 +2,11 @@
 
 use super::{Checker, Rank, Verdict, Violation};
 use crate::library_test::case::BRIEF;
-use crate::library_test::driver::RECOVERY_PAUSES;
 use crate::library_test::history::{
-    Call, CallKind, Failure, History, Outcome, Record, Role, error_shape,
+    Call, CallKind, Failure, History, Outcome, Record, error_shape,
 };
 use crate::line_protocol::ReleaseOutcome;
-use locklab_protocols::time::Time;
-use locklab_scenarios_core::test_report::{Cause, Property};
+use locklab_scenarios_core::test_report::{Cause, Harm, Property};
 
 impl Checker<'_> {
     pub(super) fn check_calls(&self, verdict: &mut Verdict) {
@@ -17,8 +15,6 @@ impl Checker<'_> {
                 verdict.add([self.late_return(record, call), self.needless_error(record, call)]);
             }
         }
-        let clients = 0..self.profile.contenders();
-        verdict.violations.extend(clients.filter_map(|client| self.lasting_failure(client)));
     }
 
     fn late_return(&self, record: &Record, call: &Call) -> Option<Violation> {
@@ -84,34 +80,12 @@ impl Checker<'_> {
         let at = call.answered.unwrap_or(call.asked);
         let took = at.since(call.asked);
         let margin = self.history.ticks(BRIEF);
-        let overlaps = |(from, to): (Time, Time)| from <= at && call.asked <= to + margin;
-        let others = self.records.iter().filter(|it| !std::ptr::eq(**it, record));
-        let rivals: Vec<_> =
-            others.filter(|it| it.period(self.history.end).is_some_and(overlaps)).collect();
+        let rivals = self.overlapping(record, (call.asked, at));
         // A library may give up after a number of attempts, or reject a second use of one object.
         let may_give_up = self.profile.refusals.contains(&error_shape(error))
             || took * 2 >= self.profile.longest_wait
             || rivals.iter().any(|it| it.client == record.client);
         record.wait < margin || took * 2 >= record.wait || !rivals.is_empty() && may_give_up
-    }
-
-    /// Checks that a client does not keep failing after the auditor has acquired the lock.
-    fn lasting_failure(&self, client: usize) -> Option<Violation> {
-        let attempts =
-            self.records.iter().filter(|it| (it.client, it.role) == (client, Role::Recovery));
-        let last = attempts.clone().next_back()?;
-        let error = last.early_error()?.lines().next().unwrap_or_default();
-        let healed =
-            self.history.faults_of(client, self.history.end).map(|fault| fault.to).max()?;
-        let at = last.acquire()?.answered?;
-        let summary = format!(
-            "{} still could not acquire a free lock {:.3?} after its last fault had ended: {error}",
-            last.name,
-            at.since(healed),
-        );
-        (attempts.count() == RECOVERY_PAUSES.len()).then(|| {
-            Violation::new(Property::UsableGrant, at, summary).because(Cause::ClientRecovers)
-        })
     }
 }
 
@@ -121,7 +95,8 @@ pub(super) fn check_processes(history: &History, verdict: &mut Verdict) {
         let error = failure.text.lines().next().unwrap_or_default();
         let summary = format!("c{} {what} at {} ({error})", failure.client + 1, failure.at);
         let violation = Violation::new(property, failure.at, summary).because(cause);
-        verdict.violations.push(Violation { depends_on_timing: false, ..violation });
+        let harm = (cause == Cause::ProcessSurvives).then_some(Harm::Crash);
+        verdict.violations.push(Violation { depends_on_timing: false, harm, ..violation });
     };
     for exit in &history.exits {
         report(exit, (Property::HolderKeepsLock, Cause::ProcessSurvives), "ended");

@@ -12,7 +12,7 @@ use crate::library_test::case::{Action, BRIEF, LEASE};
 use crate::library_test::history::{CallKind, Disturbance};
 use locklab_host::declaration::LockClass;
 use locklab_protocols::time::Time;
-use locklab_scenarios_core::test_report::{BRIEF_OVERLAP, Cause, Property};
+use locklab_scenarios_core::test_report::{BRIEF_OVERLAP, Cause, Harm, Property};
 use std::ops::{Range, RangeInclusive};
 
 /// The times of a claim, and how the library made it.
@@ -49,6 +49,7 @@ impl<'a> Checker<'a> {
             cause: self.cause_of_claim(hold, since..=at),
             traits: traits.into_iter().filter_map(|(is_so, name)| is_so.then_some(name)).collect(),
             rank: if is_brief { Rank::Minor } else { Rank::Cause },
+            harm: (at < successor.until).then_some(Harm::TwoHolders),
             evident_at: last + self.history.ticks(1),
             // Except after a pause, a blind period ends with a heartbeat, whose interval may be fixed.
             depends_on_timing: self.profile.class() == LockClass::Connection

@@ -17,7 +17,7 @@ use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::Property;
 
 /// The time within which a lone client must acquire a free lock.
-const ACQUIRE_BOUND: Ticks = 500;
+pub(super) const ACQUIRE_BOUND: Ticks = 500;
 
 /// The time within which a waiter must notice a free lock. With exponential backoff it may take as
 /// long again as it has waited, up to the maximum.
@@ -182,7 +182,11 @@ impl<'a> Checker<'a> {
     }
 
     /// The periods between two times in which the lock should have been available to a waiter.
-    fn free_periods(&self, waiter: &Record, (from, to): (Time, Time)) -> Vec<(Time, Time)> {
+    pub(super) fn free_periods(
+        &self,
+        waiter: &Record,
+        (from, to): (Time, Time),
+    ) -> Vec<(Time, Time)> {
         let obstacles = self.obstacles(waiter);
         let edges = obstacles.iter().flat_map(|it| [it.from, it.to]).chain([from, to]);
         let mut edges: Vec<Time> = edges.filter(|at| (from..=to).contains(at)).collect();
@@ -221,6 +225,7 @@ impl<'a> Checker<'a> {
             let waiters = self.waiters(from, to).filter_map(|it| self.waiting(it));
             let starts: Vec<Time> = waiters.map(|(start, _)| start).collect();
             let is_alone = from == asked && starts.len() <= self.profile.permits();
+            let is_denied = is_refused && (from, to) == (asked, answered) && starts.len() == 1;
             let waited = from.since(starts.into_iter().min().unwrap_or(from).min(from));
             let patient = |bound| ticks(bound) * self.history.patience;
             let bound = match is_alone {
@@ -228,8 +233,7 @@ impl<'a> Checker<'a> {
                 false if waited > patient(LONG_WAIT) => waited,
                 false => waited.clamp(patient(WAKEUP_BOUND), patient(MAX_BACKOFF)),
             };
-            let is_stall = to.since(from) >= bound
-                || is_alone && is_refused && to == answered && self.profile.permits() == 1;
+            let is_stall = to.since(from) >= bound || is_denied;
             is_stall.then_some(Stall { record, from, to, is_fresh: from == asked })
         })
     }

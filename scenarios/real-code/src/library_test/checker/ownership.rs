@@ -82,7 +82,8 @@ impl<'a> Checker<'a> {
         let is_fresh = age < self.history.ticks(BRIEF) && !is_release;
         let property = if is_fresh { Property::UsableGrant } else { Property::HolderKeepsLock };
         let rank = if is_release { Rank::Symptom } else { Rank::Cause };
-        let loss = violation(property, "although no fault could have ended it");
+        let renewal = self.end_of_renewal(hold, at).unwrap_or_default();
+        let loss = violation(property, &format!("although no fault could have ended it{renewal}"));
         Some(Violation { rank, depends_on_timing: !is_fresh, ..loss })
     }
 

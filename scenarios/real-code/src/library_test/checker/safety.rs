@@ -3,7 +3,7 @@
 use super::holds::Hold;
 use super::{Checker, REACTION, Verdict, Violation};
 use locklab_host::declaration::LockClass;
-use locklab_scenarios_core::test_report::Property;
+use locklab_scenarios_core::test_report::{Harm, Property};
 
 impl<'a> Checker<'a> {
     pub(super) fn check_safety(&self, verdict: &mut Verdict) {
@@ -29,6 +29,7 @@ impl<'a> Checker<'a> {
         let summary =
             format!("{name} was granted the lock at {at} while {names} held it (since {since})");
         let mut violation = Violation::new(Property::MutualExclusion, at, summary);
+        violation.harm = Some(Harm::TwoHolders);
         // A grant that was reported late may have preceded the victim's.
         let may_be_stale = permits > 1 || hold.asked <= since;
         let excuse = self.excuse(victim, at).or(self.excuse(hold, at).filter(|_| may_be_stale));
@@ -47,6 +48,8 @@ impl<'a> Checker<'a> {
             violation.summary +=
                 "; one transient fault ended the renewal, and the holder was not notified";
             violation.property = Property::RenewalSurvivesErrors;
+        } else {
+            violation.summary += &self.end_of_renewal(victim, at).unwrap_or_default();
         }
         // No rounding of a short lease explains a second grant this soon after the first.
         violation.depends_on_timing = !faults.is_empty()
@@ -82,6 +85,7 @@ impl<'a> Checker<'a> {
             .excused_by(self.data_losses(first, at).iter().map(|loss| loss.excuse).min());
         Some(Violation {
             cause: self.blame_servers(first, at),
+            harm: Some(Harm::TokenOrder),
             depends_on_timing: false,
             ..violation
         })

@@ -88,8 +88,11 @@ impl<'a> Checker<'a> {
                 Some(Violation::new(Property::NoLeak, from, summary).because(Cause::RenewalStops))
             })
             .or_else(|| {
-                let is_former =
-                    |it: &&Hold<'a>| it.believes_at(from) && self.superseded(it).is_some();
+                // A rightful holder of a shared lock is superseded too, but only after its release.
+                let is_former = |it: &&Hold<'a>| {
+                    let has_lost = |(since, _)| since <= from || self.excuse(it, from).is_some();
+                    it.believes_at(from) && self.superseded(it).is_some_and(has_lost)
+                };
                 let former = self.holds.iter().find(is_former)?;
                 let period = (from, to.min(former.until));
                 let requests = self.history.requests(former.record.client, period);
@@ -123,8 +126,8 @@ impl<'a> Checker<'a> {
             (true, _) => (
                 Property::NoLeak,
                 format!(
-                    "{name} could not acquire the lock for {duration:.3?} from {from}, although \
-                     no client held it{}",
+                    "{name} could not acquire the lock for {duration:.3?} from {from}, although {}{}",
+                    self.occupancy(from),
                     self.last_abnormal_end(from),
                 ),
             ),
@@ -139,6 +142,16 @@ impl<'a> Checker<'a> {
             (false, None) => (Property::NoLostWakeup, first.describe()),
         };
         Violation::new(property, from, summary)
+    }
+
+    /// Says that the lock had room at this time.
+    fn occupancy(&self, at: Time) -> String {
+        match (self.holds.iter().filter(|it| it.believes_at(at)).count(), self.profile.permits()) {
+            (held, permits) if (1..permits).contains(&held) => {
+                format!("clients held only {held} of its {permits} permits")
+            }
+            _ => "no client held it".to_owned(),
+        }
     }
 
     /// Names the last session before `at` that did not end with a plain release.

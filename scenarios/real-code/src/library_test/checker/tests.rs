@@ -6,6 +6,7 @@ mod claims;
 mod excuses;
 mod guarantees;
 mod properties;
+mod refusals;
 
 use super::{Violation, check};
 use crate::library_test::case::{Action, Phase};

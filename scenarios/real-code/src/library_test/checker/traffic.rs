@@ -1,9 +1,10 @@
 //! The requests that a library sends by itself: they are bounded, and they stop after a release.
 
 use super::holds::Hold;
-use super::{Checker, Rank, Verdict, Violation};
+use super::{Checker, Rank, USABLE_LEASE, Verdict, Violation};
 use crate::library_test::case::{LEASE, Ticks};
-use crate::library_test::history::{CallKind, Entry, History, Message, Role};
+use crate::library_test::history::{CallKind, Entry, History, Message, Record, Role};
+use locklab_host::declaration::LockClass;
 use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::{Cause, Property};
 use std::collections::BTreeMap;
@@ -86,6 +87,23 @@ impl<'a> Checker<'a> {
         let last_result = periods(Role::Scripted).map(|(_, to)| to).max()?;
         let (audit, _) = periods(Role::Audit).next()?;
         Some((last_result + self.history.ticks(WIND_DOWN), audit))
+    }
+
+    /// Ends a sentence with the time after which a holder no longer renewed its lease, if it did at
+    /// first. A library may limit the length of a hold.
+    pub(super) fn end_of_renewal(&self, hold: &Hold<'_>, at: Time) -> Option<String> {
+        let (history, Record { client, name, lock, .. }) = (self.history, hold.record);
+        let requests = history.requests(*client, (hold.granted + history.lease, at));
+        let (last, _) = requests.filter(|(_, request)| request.names(lock)).last()?;
+        let leases = last.since(hold.granted).div_duration_f64(history.lease);
+        let has_stopped = self.profile.class() == LockClass::RenewedLease
+            && at.since(last) >= history.ticks(USABLE_LEASE);
+        has_stopped.then(|| {
+            format!(
+                "; {name} stopped renewing at {last}, {leases:.0} leases after its grant, so the \
+                 library may cap the length of a hold"
+            )
+        })
     }
 
     /// A request that shows that a client keeps a lock alive after it has stopped using it. A

@@ -220,7 +220,7 @@ fn refuses(run: &Run, profile: &Profile) -> Verdict {
             false => library_failed(&both),
         };
     }
-    match took < wait / 4 {
+    match took < wait / 4 && !profile.lacks_waiting {
         true => failed(format!(
             "asked to wait for {wait:?}, it gave up after {took:.3?}; `wait_ms` is in milliseconds"
         )),

@@ -1,13 +1,14 @@
 //! The end of every case, after its sessions have finished and its faults have healed.
 //!
 //! The clocks are corrected, and then an auditor acquires each lock. It is a client that took no
-//! part in the case, so it finds any lock that was left behind. Then each disturbed client must be
-//! able to use the lock again.
+//! part in the case, so it finds any lock that was left behind. A semaphore has an auditor for each
+//! permit, and they must all hold it at once. Then each disturbed client must be able to use the
+//! lock again.
 
 use super::{Client, Driver};
 use crate::RealError;
 use crate::library_test::case::{Action, LEASE, LOCKS, Server, Session, Start, Ticks};
-use crate::library_test::history::{Outcome, Record, Role};
+use crate::library_test::history::{CallKind, Outcome, Record, Role};
 use crate::library_test::suite::PROBE;
 use crate::line_protocol::ReleaseOutcome;
 use locklab_host::declaration::LockClass;
@@ -19,6 +20,12 @@ const MAX_AUDITED_NAMES: usize = 8;
 /// The pauses before the attempts of an auditor, whose idle connection may have broken.
 const AUDIT_PAUSES: [Ticks; 3] = [10, LEASE, LEASE];
 
+/// How long the auditors of a semaphore hold it, which exceeds the wait for a free permit.
+const SHARED_HOLD: Ticks = 700;
+
+/// They arrive one after another within this time, so that none fails merely by contention.
+const ARRIVALS: Ticks = 100;
+
 /// The pauses before the attempts of a disturbed client. Each attempt may use up one broken
 /// connection of a pool, and together they outlast a backoff.
 pub(in super::super) const RECOVERY_PAUSES: [Ticks; 7] =
@@ -27,10 +34,14 @@ pub(in super::super) const RECOVERY_PAUSES: [Ticks; 7] =
 impl Driver<'_> {
     pub(super) fn run_epilogue(&mut self) -> Result<(), RealError> {
         self.correct_clocks();
-        let (mut names, quiet) = (self.case.contended_locks(), self.after(self.case.quiet));
+        let (mut names, mut from) = (self.case.contended_locks(), self.after(self.case.quiet));
+        // An earlier auditor would use the other permits, and its release could repair a leak.
+        if self.profile.permits() > 1 {
+            from = from.max(self.recovered());
+        }
         names.insert(LOCKS[0]);
         for name in names.into_iter().take(MAX_AUDITED_NAMES) {
-            if !self.audit(name, quiet)? && !self.audit_again(name)? {
+            if !self.audit(name, from, &AUDIT_PAUSES)? && !self.audit_again(name)? {
                 return self.probe(name);
             }
         }
@@ -85,45 +96,77 @@ impl Driver<'_> {
                 self.repair(client, Action::Crash, "is stopped, to end its session");
             }
         }
-        let faults = self.history.disturbances.iter();
-        let recovered =
-            faults.map(|it| self.history.recovered(it)).fold(self.history.opened, Time::max);
-        Ok(recovered + self.history.recovery() / 2 > self.now() && self.audit(lock, recovered)?)
+        let recovered = self.recovered();
+        let has_errors = self.audits().iter().any(|record| record.early_error().is_some());
+        match has_errors {
+            true => self.audit(lock, recovered, &RECOVERY_PAUSES),
+            false if recovered + self.history.recovery() / 2 <= self.now() => Ok(false),
+            false => self.audit(lock, recovered, &AUDIT_PAUSES),
+        }
     }
 
-    /// Finds out whether a failed auditor merely overslept. The checker does not see this session.
+    /// When the lock must be available again after all faults.
+    fn recovered(&self) -> Time {
+        let history = &self.history;
+        let faults = history.disturbances.iter().map(|fault| history.recovered(fault));
+        // A permit may stay taken for as long again after the call that a fault has ended.
+        let is_shared = self.profile.permits() > 1 && !history.disturbances.is_empty();
+        let scripted = history.records.iter().filter(|it| is_shared && it.role == Role::Scripted);
+        let ends = scripted.filter_map(|record| record.calls.last()?.answered);
+        faults.chain(ends.map(|end| end + history.recovery())).fold(history.opened, Time::max)
+    }
+
+    /// Finds out whether a failed auditor merely overslept. The checker does not see these sessions.
     fn probe(&mut self, lock: &str) -> Result<(), RealError> {
-        let session = Session::new(self.profile.contenders(), 0, 0).waiting(4 * PROBE);
-        self.add_session(
-            Session { lock: Some(lock.to_owned()), ..session },
-            Role::Audit,
-            self.after(1),
-        );
-        self.finish_sessions()?;
-        self.history.stays_taken =
-            self.history.records.pop().is_some_and(|it| it.granted().is_none());
+        let known = self.history.records.len();
+        self.send_auditors(lock, self.after(1), Some(4 * PROBE))?;
+        self.history.stays_taken = !self.is_whole();
+        self.history.records.truncate(known);
         Ok(())
     }
 
-    /// Returns true if the auditors were granted the lock.
-    fn audit(&mut self, lock: &str, from: Time) -> Result<bool, RealError> {
-        // The auditors of a semaphore must overlap for long enough to notice one missing permit.
-        let hold = if self.profile.permits() > 1 { 700 } else { 10 };
-        for pause in AUDIT_PAUSES {
-            let (first, start) =
-                (self.actors.len(), from.max(self.now()) + self.history.ticks(pause));
-            for client in self.profile.contenders()..self.profile.clients() {
-                let session =
-                    Session { lock: Some(lock.to_owned()), ..Session::new(client, 0, hold) };
-                self.add_session(session, Role::Audit, start);
-            }
-            self.finish_sessions()?;
-            let audits = &self.history.records[first..];
-            if audits.iter().all(|record| record.early_error().is_none()) {
-                return Ok(audits.iter().all(|record| record.granted().is_some()));
+    /// Returns true if the auditors were granted the whole lock. They try again after an error.
+    fn audit(&mut self, lock: &str, from: Time, pauses: &[Ticks]) -> Result<bool, RealError> {
+        for pause in pauses {
+            self.send_auditors(lock, from.max(self.now()) + self.history.ticks(*pause), None)?;
+            if self.audits().iter().all(|record| record.early_error().is_none()) {
+                return Ok(self.is_whole());
             }
         }
         Ok(false)
+    }
+
+    fn send_auditors(
+        &mut self,
+        lock: &str,
+        start: Time,
+        wait: Option<Ticks>,
+    ) -> Result<(), RealError> {
+        let permits = self.profile.permits() as Ticks;
+        let hold = match self.profile.class() {
+            _ if permits == 1 => wait.map_or(10, |_| 0),
+            LockClass::FixedLease => SHARED_HOLD,
+            _ => SHARED_HOLD * self.case.patience,
+        };
+        for (place, client) in (0..).zip(self.profile.contenders()..self.profile.clients()) {
+            let session =
+                Session { lock: Some(lock.to_owned()), wait, ..Session::new(client, 0, hold) };
+            let arrival = self.history.ticks(ARRIVALS * place / permits);
+            self.add_session(session, Role::Audit, start + arrival);
+        }
+        self.finish_sessions()
+    }
+
+    /// The sessions of the latest auditors.
+    fn audits(&self) -> &[Record] {
+        &self.history.records[self.history.records.len() - self.profile.permits()..]
+    }
+
+    /// True if they all held the lock at the same time.
+    fn is_whole(&self) -> bool {
+        let releases = self.audits().iter().flat_map(|it| it.calls_of(CallKind::Release));
+        let first = releases.map(|call| call.asked).min().unwrap_or(self.now());
+        self.audits().iter().all(|record| record.granted().is_some_and(|at| at <= first))
     }
 
     fn recover(&mut self, client: usize) -> Result<(), RealError> {

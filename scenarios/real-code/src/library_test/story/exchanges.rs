@@ -1,9 +1,9 @@
 //! Chooses the messages of a story, and says what became of them.
 
-use super::{Rank, Step, client_name, first_call};
+use super::{Detail, Rank, Step, client_name, first_call};
 use crate::library_test::case::BRIEF;
-use crate::library_test::history::History;
-use crate::virtual_time::wire::CONTROL;
+use crate::library_test::history::{History, Message};
+use crate::virtual_time::wire::{CONTROL, is_undecoded};
 use locklab_host::environment::Transmission;
 use locklab_protocols::stable_hash::StableHasher;
 use locklab_protocols::time::Time;
@@ -51,11 +51,31 @@ struct Teller<'a> {
 }
 
 /// The messages up to `until`. `events` are the calls and faults of the story.
-pub(super) fn steps(history: &History, events: &[Step], until: Time) -> Vec<Step> {
+pub(super) fn steps(
+    history: &History,
+    events: &[Step],
+    until: Time,
+    (detail, decisive): (Detail, Option<&Message>),
+) -> Vec<Step> {
     let mut teller = Teller { history, noticeable: history.ticks(BRIEF), cited: BTreeSet::new() };
     let exchanges = teller.exchanges(until);
-    let shown = teller.choose(&exchanges, events);
+    let mut shown = teller.choose(&exchanges, events, detail);
+    shown.extend(decisive.and_then(|request| {
+        let link = (request.client, request.server, true);
+        let has_it = |it: &Transmission| {
+            (it.client, it.server, it.is_request) == link && it.sent <= request.sent
+        };
+        exchanges.iter().rposition(|exchange| has_it(&exchange[0]))
+    }));
     let mut steps = Vec::new();
+    // A remark at each gap would take as many lines as the outline itself.
+    if detail == Detail::Outline {
+        let remark = format!("(only {} of {} exchanges are shown)", shown.len(), exchanges.len());
+        steps.push(Step {
+            rank: Rank::Arrival,
+            ..Step::event(Time::ZERO, "", StoryLineKind::Detail, &remark)
+        });
+    }
     // A source line is cited when it first occurs, and again closest to the violation.
     let last_uses: BTreeMap<_, _> =
         shown.iter().map(|it| (&exchanges[*it][0].source, *it)).collect();
@@ -68,6 +88,7 @@ pub(super) fn steps(history: &History, events: &[Step], until: Time) -> Vec<Step
         }
         match shown.contains(&index) {
             true => teller.tell(exchange, &mut steps),
+            false if detail == Detail::Outline => {}
             false => steps.extend(first.is_request.then(|| Step {
                 text: Err("similar request"),
                 ..step(first, (first.sent, Rank::Departure), "")
@@ -162,9 +183,8 @@ impl Teller<'_> {
         is_reply
     }
 
-    /// The positions of the exchanges that are shown: those that a fault hit, and the first and
-    /// the last of each kind between two events of their client.
-    fn choose(&self, exchanges: &[Exchange], events: &[Step]) -> BTreeSet<usize> {
+    /// The positions of the exchanges that are shown. Those that a fault hit are a kind of their own.
+    fn choose(&self, exchanges: &[Exchange], events: &[Step], detail: Detail) -> BTreeSet<usize> {
         let mut times: BTreeMap<&str, Vec<Time>> = BTreeMap::new();
         for event in events.iter().filter(|it| it.text.is_ok()) {
             times
@@ -175,24 +195,32 @@ impl Teller<'_> {
         let (mut shown, mut periods) = (BTreeSet::new(), BTreeMap::<_, BTreeMap<_, _>>::new());
         for (index, exchange) in exchanges.iter().enumerate() {
             let Transmission { client, server, sent, ref text, .. } = exchange[0];
-            let events = times.get(&*client_name(client));
+            let events = times.get(&*client_name(client)).filter(|_| detail != Detail::Outline);
             let period = events.map_or(0, |it| it.partition_point(|at| *at <= sent));
+            let is_full = detail == Detail::Full;
             let kind = |(place, it): (usize, &Transmission)| {
-                (pattern(&it.text), self.fate(exchange, place))
+                let text = if is_full || !is_undecoded(&it.text) { &it.text } else { "" };
+                (pattern(text), self.fate(exchange, place))
             };
-            let kind: Vec<_> = exchange.iter().enumerate().map(kind).collect();
-            let ends = periods.entry((client, period)).or_default().entry((server, kind));
+            let mut kind: Vec<_> = exchange.iter().enumerate().map(kind).collect();
+            if !is_full {
+                kind.dedup();
+            }
+            let is_struck = exchange.iter().any(|it| self.is_struck(it));
+            let kind = (is_full.then_some(server), kind, is_struck && !is_full);
+            let ends = periods.entry((client, period)).or_default().entry(kind);
             let (_, last) = ends.or_insert((index, index));
-            if !text.eq_ignore_ascii_case("ping") {
+            if detail != Detail::Brief && !text.eq_ignore_ascii_case("ping") {
                 *last = index;
             }
-            shown.extend(exchange.iter().any(|it| self.is_struck(it)).then_some(index));
+            shown.extend((is_struck && is_full).then_some(index));
         }
+        let most = if detail == Detail::Full { MAX_AT_EACH_END } else { MAX_AT_EACH_END / 3 };
         for kinds in periods.into_values() {
+            let struck = kinds.iter().filter(|((_, _, is_struck), _)| *is_struck);
+            shown.extend(struck.flat_map(|(_, ends)| <[usize; 2]>::from(*ends)));
             let ends: BTreeSet<usize> = kinds.into_values().flat_map(<[usize; 2]>::from).collect();
-            shown.extend(
-                ends.iter().take(MAX_AT_EACH_END).chain(ends.iter().rev().take(MAX_AT_EACH_END)),
-            );
+            shown.extend(ends.iter().take(most).chain(ends.iter().rev().take(most)));
         }
         shown
     }

@@ -116,3 +116,43 @@ fn a_rust_panic_keeps_its_message() {
         ["stderr: thread 'worker' panicked at src/lib.rs:89:47: renewal failed"]
     );
 }
+
+#[test]
+fn a_long_story_shows_one_server_of_a_quorum_and_one_undecoded_exchange() {
+    let mut run = run();
+    for (round, name) in (0..8).zip('a'..) {
+        let calls = [format!("calls acquire({name})"), format!("acquire returns: {name}")];
+        run.history.log.extend(calls.map(|it| (at(round * 100), Entry::Call("c1".to_owned(), it))));
+        for server in 0..5 {
+            let sent = round * 100 + server * 2;
+            write(&mut run, ">SET L1", sent, Some(sent + 1));
+            write(
+                &mut run,
+                &format!(">(9 bytes) {name}x{}", "y".repeat(server as usize)),
+                sent + 50,
+                Some(sent + 51),
+            );
+            run.history.traffic.iter_mut().rev().take(2).for_each(|it| it.server = server as usize);
+        }
+    }
+    let texts = texts(&run);
+    let count = |part: &str| texts.iter().filter(|it| it.contains(part)).count();
+    assert_eq!([count("SET L1"), count("(9 bytes)"), count("calls acquire")], [8; 3], "{texts:#?}");
+    assert!(texts.len() <= MAX_LINES);
+}
+
+#[test]
+fn a_session_that_repeats_is_shown_the_first_and_the_last_time() {
+    let mut run = run();
+    for token in 10..20 {
+        let granted = format!("acquire returns: granted, token {token}");
+        let session = ["calls acquire(L1)", &granted, "calls release(L1)", "release returns: done"];
+        run.history
+            .log
+            .extend(session.map(|it| (at(token), Entry::Call("c1".to_owned(), it.to_owned()))));
+    }
+    let texts = texts(&run);
+    assert_eq!(texts.len(), 9);
+    assert_eq!(texts[4], "(not shown: 16 similar calls of c1, until 0.018 s)");
+    assert!(texts[6].ends_with("token 19"));
+}

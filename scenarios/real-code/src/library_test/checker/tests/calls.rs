@@ -4,7 +4,7 @@ use super::*;
 use crate::library_test::driver::RECOVERY_PAUSES;
 use crate::library_test::history::{Failure, Role, error_shape};
 
-fn failed_acquire(client: usize, at: u64) -> Record {
+pub(super) fn failed_acquire(client: usize, at: u64) -> Record {
     let mut record = record(&[(at, CallKind::Acquire, Outcome::Refused { definite: false })]);
     record.calls[0].error = Some("no such table".to_owned());
     Record { client, ..record }
