@@ -6,6 +6,7 @@ interrupted campaign resumes. Exits with 1 if a result is missed or does not rep
 """
 
 import argparse
+import contextlib
 import json
 import re
 import shutil
@@ -24,6 +25,10 @@ CLUSTERS: list[Case] = tomllib.loads((HERE / "clusters.toml").read_text())["clus
 def matching(findings: Path, patterns: list[str]) -> Path | None:
     """Returns a saved run whose files match all patterns."""
     for scenario in sorted(findings.rglob("scenario.toml")):
+        # A run is written in a hidden directory, and an unshrunk one is removed later.
+        parts = scenario.relative_to(findings).parts
+        if any(part.startswith(".") or "-unshrunk-" in part for part in parts):
+            continue
         text = scenario.with_name("case.json").read_text() + scenario.read_text()
         if all(re.search(pattern, text, re.DOTALL) for pattern in patterns):
             return scenario.parent
@@ -51,8 +56,9 @@ def search(cluster: Case, directory: Path, arguments: argparse.Namespace) -> dic
             time.sleep(1)
             test.poll()
             for name, patterns in cluster["results"].items():
-                if name not in found and (saved := matching(findings, patterns)):
-                    found[name] = time.monotonic() - started, saved
+                with contextlib.suppress(FileNotFoundError):  # A run is being replaced.
+                    if name not in found and (saved := matching(findings, patterns)):
+                        found[name] = time.monotonic() - started, saved
         test.send_signal(signal.SIGINT)
         if test.wait() == 2:
             raise OSError(f"the test could not run; see {log.name}")

@@ -6,6 +6,7 @@ use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::{
     DesignLimit, GuaranteeRow, StoryLine, StoryLineKind, TestFinding, TestReport,
 };
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// How a test has ended.
@@ -126,7 +127,9 @@ pub fn facts(library: &str, finding: &TestFinding) -> Vec<(&'static str, String)
         ("Faults", faults),
     ];
     facts.extend(finding.consequences().map(|event| ("Later", event.to_owned())));
-    facts.extend(finding.variants().map(|variant| ("Variant", variant.to_owned())));
+    let mut shown = BTreeSet::new();
+    let variants = finding.variants().filter(|variant| shown.insert(*variant));
+    facts.extend(variants.map(|variant| ("Variant", variant.to_owned())));
     if let Some((name, observed)) = invariant(finding) {
         facts.splice(..3, [("Expected", name), ("Observed", observed.to_owned())]);
     }

@@ -2,19 +2,20 @@
 //!
 //! Two violations are taken to have one cause if they break the same rule and need a fault in the
 //! same phase, if they follow from a call that was interrupted after the same request, or if both
-//! follow from a wrong clock, a late release or a waiter that oversleeps. That is a guess, so a case
+//! follow from a wrong clock, a late release or a waiter that oversleeps. Two leaks also have one cause
+//! if a call failed after the same request, whichever fault made it fail. That is a guess, so a case
 //! that differs in its rule or its request is kept as a variant of the finding.
 
 use super::case::{Action, BRIEF, Phase, Start};
 use super::checker::Violation;
 use super::confirm::is_stall;
-use super::history::{CallKind, Disturbance, History, Message, Origin, Outcome, Record};
+use super::history::{CallKind, Disturbance, History, Message, Origin, Outcome, Record, Role};
 use super::runner::Run;
 use crate::campaign::findings;
 use crate::line_protocol::ReleaseOutcome;
 use crate::virtual_time::wire::CONTROL;
 use locklab_protocols::time::Time;
-use locklab_scenarios_core::test_report::{Cause, Property, TestFinding};
+use locklab_scenarios_core::test_report::{Cause, Harm, Property, TestFinding};
 use std::collections::BTreeSet;
 
 /// The trait of a release that harms the next holder even if nothing goes wrong in the call.
@@ -46,6 +47,8 @@ pub(super) struct Signature {
     sites: BTreeSet<(Phase, u64)>,
     /// The commands of those requests, if the interrupted call sent them.
     commands: BTreeSet<(Phase, String)>,
+    /// For a lock that stays taken, the last requests of the calls that did not finish.
+    leftovers: BTreeSet<u64>,
     /// True for a stall that a new attempt ends. The flaw is then in how the library waits, whichever
     /// fault freed the lock.
     oversleeps: bool,
@@ -56,6 +59,20 @@ fn site<'a>(history: &'a History, fault: &Disturbance) -> Option<&'a Message> {
     let requests = history.requests(client, (Time::ZERO, history.end));
     let prompt = requests.filter(|(at, it)| at.since(it.sent) < history.ticks(BRIEF));
     prompt.map(|(_, it)| it).filter(|it| it.sent <= fault.from && it.text != CONTROL).last()
+}
+
+/// The shape of the last request that reached a server, for each call that failed or crashed.
+fn leftovers(history: &History, violation: &Violation) -> BTreeSet<u64> {
+    let last_request = |record: &Record| {
+        let call = record.calls.last()?;
+        let has_failed = call.error.is_some() || call.outcome == Outcome::Pending;
+        let end = call.answered.or(record.crashed).filter(|_| has_failed)?;
+        let requests = history.requests(record.client, (call.asked, violation.at));
+        let own =
+            requests.filter(|(_, it)| (call.asked..=end).contains(&it.sent) && it.text != CONTROL);
+        own.last().map(|(_, request)| request.shape())
+    };
+    history.records.iter().filter(|it| it.role == Role::Scripted).filter_map(last_request).collect()
 }
 
 /// False if a request precedes the call that the fault interrupted.
@@ -183,6 +200,10 @@ impl Signature {
         });
         Self {
             rule: violation.rule(),
+            leftovers: match violation.harm {
+                Some(Harm::StaysTaken) => leftovers(&run.history, violation),
+                _ => BTreeSet::new(),
+            },
             oversleeps: is_stall(violation.property)
                 && matches!(
                     violation.cause,
@@ -278,6 +299,7 @@ impl findings::Cause for Signature {
         (self.rule == other.rule || is_same_stall || is_same_site || is_same_cause)
             && self.conditions.is_subset(&other.conditions)
             || self.oversleeps && other.oversleeps
+            || !self.leftovers.is_empty() && self.leftovers.is_subset(&other.leftovers)
     }
 
     fn is_same_harm(&self, other: &Self) -> bool {
@@ -318,8 +340,19 @@ mod tests {
 
     fn signature(property: Property, conditions: &[Condition]) -> Signature {
         let conditions = conditions.iter().copied().collect();
-        let (traits, sites, commands) = Default::default();
-        Signature { rule: (property, None), conditions, traits, sites, commands, oversleeps: false }
+        let (traits, sites, commands, leftovers, oversleeps) = Default::default();
+        let rule = (property, None);
+        Signature { rule, conditions, traits, sites, commands, leftovers, oversleeps }
+    }
+
+    #[test]
+    fn a_leak_after_the_same_request_is_one_bug_whichever_phase_had_the_fault() {
+        let leak = |phase, request| Signature {
+            leftovers: [request].into(),
+            ..signature(NoLeak, &[FaultIn(phase)])
+        };
+        assert!(leak(Acquire, 1).explains(&leak(Release, 1)));
+        assert!(!leak(Acquire, 1).explains(&leak(Release, 2)));
     }
 
     #[test]

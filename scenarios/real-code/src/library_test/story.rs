@@ -56,11 +56,11 @@ pub(super) fn story(run: &Run, until: Time) -> Vec<StoryLine> {
     fitted(run, until, None)
 }
 
-/// The most detailed story that is not too long. It includes the `decisive` request.
+/// The most detailed story that is not too long, or else the shortest. It includes the `decisive` request.
 fn fitted(run: &Run, until: Time, decisive: Option<&Message>) -> Vec<StoryLine> {
-    let tell = |detail| told(run, until, (detail, decisive));
-    let mut stories = [Detail::Full, Detail::Brief].into_iter().map(tell);
-    stories.find(|lines| lines.len() <= MAX_LINES).unwrap_or_else(|| tell(Detail::Outline))
+    let stories =
+        [Detail::Full, Detail::Brief, Detail::Outline].map(|it| told(run, until, (it, decisive)));
+    stories.into_iter().min_by_key(|lines| lines.len().max(MAX_LINES)).unwrap_or_default()
 }
 
 fn told(run: &Run, until: Time, selection: (Detail, Option<&Message>)) -> Vec<StoryLine> {

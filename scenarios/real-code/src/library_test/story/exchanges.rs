@@ -70,7 +70,7 @@ pub(super) fn steps(
     let mut steps = Vec::new();
     // A remark at each gap would take as many lines as the outline itself.
     if detail == Detail::Outline {
-        let remark = format!("(only {} of {} exchanges are shown)", shown.len(), exchanges.len());
+        let remark = format!("(not shown: {} repeated exchanges)", exchanges.len() - shown.len());
         steps.push(Step {
             rank: Rank::Arrival,
             ..Step::event(Time::ZERO, "", StoryLineKind::Detail, &remark)
@@ -215,12 +215,13 @@ impl Teller<'_> {
             }
             shown.extend((is_struck && is_full).then_some(index));
         }
-        let most = if detail == Detail::Full { MAX_AT_EACH_END } else { MAX_AT_EACH_END / 3 };
         for kinds in periods.into_values() {
             let struck = kinds.iter().filter(|((_, _, is_struck), _)| *is_struck);
             shown.extend(struck.flat_map(|(_, ends)| <[usize; 2]>::from(*ends)));
             let ends: BTreeSet<usize> = kinds.into_values().flat_map(<[usize; 2]>::from).collect();
-            shown.extend(ends.iter().take(most).chain(ends.iter().rev().take(most)));
+            shown.extend(
+                ends.iter().take(MAX_AT_EACH_END).chain(ends.iter().rev().take(MAX_AT_EACH_END)),
+            );
         }
         shown
     }
