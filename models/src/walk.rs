@@ -160,11 +160,9 @@ fn one<P: Protocol>(
     number: u64,
 ) -> (Vec<SystemAction>, Option<Guarantee>) {
     let (mut state, mix) = (model.begin(), Mix::new(walks.seed, number));
-    let (mut way, mut moves) = (Vec::new(), Vec::new());
+    let mut way = Vec::new();
     while way.len() < walks.longest && model.broken(&state).is_empty() {
-        moves.clear();
-        model.actions_of(&state, &mut moves);
-        let Some(action) = mix.pick(model, &state, &mut moves, way.len()) else { break };
+        let Some(action) = mix.pick(model, &state, way.len()) else { break };
         let Some(next) = model.successor(&state, action) else { break };
         way.push(action);
         state = next.state;
