@@ -9,6 +9,7 @@ import argparse
 import hashlib
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -18,6 +19,7 @@ from pathlib import Path
 from typing import Any
 
 HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[2]
 Table = dict[str, Any]
 VARIANTS: dict[str, Table] = {
     f"{lock}.{name}": variant
@@ -41,6 +43,9 @@ def sources(name: str) -> dict[str, str]:
         "several_names": lock == "fixed",
         **VARIANTS[name].get("adapter", {}),
     }
+    for old, new in VARIANTS[name].get("servers", []):
+        text = files.get("servers.toml") or (ROOT / "scenarios/servers/redis.toml").read_text()
+        files["servers.toml"], adapter["servers"] = text.replace(old, new), ["servers.toml"]
     lines = [f"{key} = {json.dumps(value)}\n" for key, value in adapter.items()]
     return files | {"adapter.toml": "".join(lines)}
 
@@ -64,11 +69,27 @@ def report_of(name: str, arguments: argparse.Namespace) -> Table:
     return result
 
 
+def rule_of(finding: Table) -> str:
+    """The most specific rule that a finding violates."""
+    rule = re.match(r"([a-z-]+): ", finding["summary"])
+    return str(rule[1] if rule else finding["guarantee"])
+
+
+def check_coverage() -> None:
+    """Requires a variant for each guarantee and rule of the manual that breaks just that one."""
+    page = (ROOT / "docs/reference/test.md").read_text().partition("## Bugs and limits")[0]
+    expected = [variant.get("expect") for variant in VARIANTS.values()]
+    for rule in re.findall(r"(?m)^\| `([a-z-]+)` \|", page):
+        if [rule] not in expected:
+            raise ValueError(f"no variant expects only `{rule}`; add one to variants.toml")
+
+
 def score(name: str, arguments: argparse.Namespace) -> bool:
     """Prints a variant's row, and returns whether its result is right."""
     report, expected = report_of(name, arguments), VARIANTS[name].get("expect")
-    found = [finding["guarantee"] for finding in report["findings"]]
-    is_right = bool({*found} & {*expected}) if expected else not found
+    found = [rule_of(finding) for finding in report["findings"]]
+    broken = {*found, *(finding["guarantee"] for finding in report["findings"])}
+    is_right = bool(broken & {*expected}) if expected else not found
     runs = report["suite"]["done"] + report["boundaries"]["done"] + report["search_runs"]
     result = "ok" if is_right else "MISSED" if expected else "FALSE ALARM"
     row = [name, ", ".join(found) or "none", str(runs), f"{report['seconds']:.0f} s", result]
@@ -86,12 +107,13 @@ def main() -> int:
     parser.add_argument("--runs", type=int, default=400, help="the runs for each variant")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="variants at a time")
     parser.add_argument("--locklab", default="locklab", help="the executable")
-    parser.add_argument("--work", type=Path, default=HERE.parents[2] / "target/seeded")
+    parser.add_argument("--work", type=Path, default=ROOT / "target/seeded")
     arguments = parser.parse_args()
     arguments.locklab = os.path.abspath(shutil.which(arguments.locklab) or arguments.locklab)
     selected = set(arguments.select or VARIANTS)
     if unknown := selected.difference(*map(groups, VARIANTS)):
         parser.error(f"not in variants.toml: {', '.join(sorted(unknown))}")
+    check_coverage()
     # Even a sample checks that every edit still applies.
     names = [name for name in VARIANTS if sources(name) and groups(name) & selected]
 
