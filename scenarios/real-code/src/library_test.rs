@@ -34,6 +34,7 @@ mod failover;
 mod finding;
 mod follow_up;
 mod history;
+mod neighbours;
 mod pairs;
 mod plan;
 mod preparation;

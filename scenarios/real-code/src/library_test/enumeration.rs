@@ -4,7 +4,7 @@ use super::boundaries::{self, Baseline};
 use super::case::{Case, Start};
 use super::history::History;
 use super::profile::Profile;
-use super::{failover, pairs, repetitions, sequences, suite};
+use super::{failover, neighbours, pairs, repetitions, sequences, suite};
 use crate::line_protocol::v2::Mode;
 use std::time::Duration;
 
@@ -45,6 +45,7 @@ pub(super) fn cases(
         (3, faulty),
         (1, repetitions::cases(profile, lease, baselines)),
         (1, at_deadlines),
+        (1, neighbours::cases(profile, lease, baselines)),
         (1, pairs::in_calls(profile, lease, baselines)),
         (2, failover::single_faults(profile, lease)),
         (3, as_reader.collect()),
