@@ -131,6 +131,16 @@ fn a_guarantee_that_has_limits_does_not_simply_hold() {
 }
 
 #[test]
+fn a_report_begins_with_its_verdict_and_the_limit_of_every_lease() {
+    let mut limits = report()["design_limits"].clone();
+    limits[0]["assumption"] = json!("a holder finishes within 75% of its lease");
+    let directory = changed(&json!({ "findings": [], "design_limits": limits }));
+    let text = stdout(&locklab_in(directory.path(), &["report", "new.json"]));
+    assert!(text.starts_with("No bugs were found in mine 1.\n\nLike every lock"), "{text}");
+    expect(&directory, "report new.json", 0, "fencing token. c1 paused mine 1");
+}
+
+#[test]
 fn a_saved_report_is_rendered_in_every_format() {
     let directory = changed(&json!({}));
     expect(

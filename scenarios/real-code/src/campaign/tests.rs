@@ -7,7 +7,7 @@ use super::replay::Outcome;
 use super::run::{Plan, run};
 use super::schedule::{Job, Source};
 use super::tally::Tally;
-use super::workload::{Case, Observation, Runner, Summary, Witness, Workload};
+use super::workload::{Case, Observation, Runner, Summary, Witness, Workload, too_costly};
 use super::{Observer, ReplayLimits, Settings, TestOptions, story};
 use crate::RealError;
 use locklab_scenarios_core::test_report::{Property, TestFinding, TestReport};
@@ -19,6 +19,7 @@ type Faults = Vec<Action>;
 
 const NO_EFFECT: Action = Cancel;
 const NEVER_ENDS: Action = PowerOff;
+const ENDS_EARLY: Action = Pause(7);
 const NEVER_CONFIRMED: Action = Pause(7777);
 const HOUR: Duration = Duration::from_secs(3600);
 
@@ -70,6 +71,9 @@ impl Runner for &Bench {
 
     fn run(&mut self, case: Faults) -> Result<Faults, RealError> {
         self.record(format!("{case:?}"));
+        if case.contains(&ENDS_EARLY) {
+            return Err(too_costly());
+        }
         self.hang_if(case.contains(&NEVER_ENDS)).map(|()| case)
     }
 
@@ -169,6 +173,15 @@ fn the_deadline_ends_a_run_that_never_would() {
     let (report, _) = test(&timed(Duration::from_millis(200)), &[&[NEVER_ENDS]], &[]);
     assert!(report.why_inconclusive().unwrap().starts_with("only 0 of 1 standard cases"));
     assert_eq!((report.interrupted, report.coverage().count()), (false, 0));
+}
+
+#[test]
+fn one_standard_case_that_ends_early_is_not_done_and_prevents_a_pass() {
+    let others = [&[Crash][..]; 20];
+    let (report, _) = test(&timed(HOUR), &[&others[..], &[&[ENDS_EARLY]]].concat(), &[]);
+    assert_eq!((report.suite.done, report.suite.planned), (20, 21));
+    assert!(report.why_inconclusive().unwrap().contains("a standard case ended early"));
+    assert_eq!(test(&timed(HOUR), &others, &[&[ENDS_EARLY]]).0.why_inconclusive(), None);
 }
 
 #[test]

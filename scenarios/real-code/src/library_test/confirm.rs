@@ -121,14 +121,40 @@ pub(super) fn confirm(runner: &mut Runner<'_>, run: &Run) -> Result<bool, RealEr
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::library_test::case::Session;
+    use crate::library_test::case::{Action, Phase, Session, Trigger};
+    use crate::library_test::checker::Verdict;
+    use crate::library_test::history::History;
     use crate::library_test::suite;
     use locklab_protocols::time::Time;
+    use locklab_scenarios_core::test_report::Harm;
 
     #[test]
     fn a_race_keeps_its_real_times_while_a_long_hold_grows_with_the_lease() {
         let case = Case::new(Duration::from_secs(10), vec![Session::new(0, 500, 3200).waiting(60)]);
         assert_eq!(at_old_pace(case, 2000).sessions, [Session::new(0, 100, 3200).waiting(12)]);
+    }
+
+    #[test]
+    fn a_fault_is_not_blamed_for_harm_that_occurs_at_the_same_moment_without_it() {
+        let (lease, holder) = (Duration::from_secs(2), Session::new(0, 0, 30_000));
+        let with_reset = holder.clone().with(Phase::Hold, Trigger::After(9), Action::Reset);
+        let bug = |property, harm, seconds| {
+            let at = Time::ZERO + Duration::from_secs(seconds);
+            Violation { harm, ..Violation::new(property, at, String::new()) }
+        };
+        let blamed = bug(Property::RenewalSurvivesErrors, Some(Harm::TwoHolders), 50);
+        let is_same = |other| {
+            let run = Run {
+                case: Case::new(lease, vec![holder.clone()]),
+                history: History { lease, ..History::default() },
+                verdict: Verdict { violations: vec![other], ..Verdict::default() },
+            };
+            let original = Case::new(lease, vec![with_reset.clone()]);
+            same_harm_with_fewer_faults(&run, (&original, &blamed)).is_some()
+        };
+        assert!(is_same(bug(Property::MutualExclusion, Some(Harm::TwoHolders), 50)));
+        assert!(!is_same(bug(Property::MutualExclusion, Some(Harm::TwoHolders), 10)));
+        assert!(!is_same(bug(Property::HolderKeepsLock, None, 50)));
     }
 
     #[test]
