@@ -160,9 +160,11 @@ fn one<P: Protocol>(
     number: u64,
 ) -> (Vec<SystemAction>, Option<Guarantee>) {
     let (mut state, mix) = (model.begin(), Mix::new(walks.seed, number));
-    let mut way = Vec::new();
+    let (mut way, mut moves) = (Vec::new(), Vec::new());
     while way.len() < walks.longest && model.broken(&state).is_empty() {
-        let Some(action) = mix.pick(model, &state, way.len()) else { break };
+        moves.clear();
+        model.actions_of(&state, &mut moves);
+        let Some(action) = mix.pick(model, &state, &mut moves, way.len()) else { break };
         let Some(next) = model.successor(&state, action) else { break };
         way.push(action);
         state = next.state;

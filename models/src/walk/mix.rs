@@ -39,13 +39,9 @@ const WEIGHTS: [(Kind, [u64; 3]); 11] = [
     (Kind::LateDelivery, [30, 100, 300]),
     (Kind::Duplicate, [1, 30, 200]),
     (Kind::Loss, [1, 30, 200]),
-    (Kind::ClientCrash, [CRASH_STEPS, CRASH_STEPS, 30 * CRASH_STEPS]),
-    (Kind::ServerCrash, [CRASH_STEPS, 30 * CRASH_STEPS, 100 * CRASH_STEPS]),
+    (Kind::ClientCrash, [1, 1, 30]),
+    (Kind::ServerCrash, [1, 30, 100]),
 ];
-
-/// One step in this many may be a crash. Most of the work of listing the actions of a state goes
-/// into the points at which each of them could be interrupted.
-const CRASH_STEPS: u64 = 6;
 
 /// One walk in this many is uniform, which suits a model that starts just before its crisis.
 const UNIFORM: u64 = 4;
@@ -69,18 +65,10 @@ impl Mix {
         &self,
         model: &LockModel<P>,
         state: &SystemState<<Untimed as Timing<P>>::Slot>,
+        actions: &mut Vec<SystemAction>,
         step: usize,
     ) -> Option<SystemAction> {
         let drawn = StableHasher::hash_of(&(self.seed, self.walk, step as u64));
-        let mut actions = Vec::new();
-        if !StableHasher::hash_of(&drawn).is_multiple_of(CRASH_STEPS) {
-            let mut without_crashes = *state;
-            without_crashes.used.crashes = u8::MAX;
-            model.actions_of(&without_crashes, &mut actions);
-        }
-        if actions.is_empty() {
-            model.actions_of(state, &mut actions);
-        }
         if !self.walk.is_multiple_of(UNIFORM) {
             let kinds = Vec::from_iter(actions.iter().map(|action| kind(model, state, *action)));
             let mut enabled = self.weights.into_iter().filter(|(kind, _)| kinds.contains(kind));
