@@ -123,16 +123,11 @@ fn a_long_story_shows_one_server_of_a_quorum_and_one_undecoded_exchange() {
     for (round, name) in (0..8).zip('a'..) {
         let calls = [format!("calls acquire({name})"), format!("acquire returns: {name}")];
         run.history.log.extend(calls.map(|it| (at(round * 100), Entry::Call("c1".to_owned(), it))));
-        for server in 0..5 {
-            let sent = round * 100 + server * 2;
-            write(&mut run, ">SET L1", sent, Some(sent + 1));
-            write(
-                &mut run,
-                &format!(">(9 bytes) {name}x{}", "y".repeat(server as usize)),
-                sent + 50,
-                Some(sent + 51),
-            );
-            run.history.traffic.iter_mut().rev().take(2).for_each(|it| it.server = server as usize);
+        for turn in 0..10 {
+            let (server, sent) = (turn % 5, round * 100 + turn as u64 * 2);
+            let undecoded = format!(">(9 bytes) {name}{}", "y".repeat(turn));
+            write(&mut run, if turn < 5 { ">SET L1" } else { &undecoded }, sent, Some(sent + 1));
+            run.history.traffic.last_mut().unwrap().server = server;
         }
     }
     let texts = texts(&run);

@@ -39,7 +39,8 @@ fn an_error_needs_a_fault_or_must_be_the_usual_refusal() {
     let contended = history(vec![holder(1, (0, 0, 500)), failed_acquire(0, 100)], &[]);
     assert_eq!(cause(&contended, &fixed_lease()), Some(Cause::CallsSucceed));
     let refuses = Profile { refusals: [error_shape("no such table")].into(), ..fixed_lease() };
-    assert_eq!(cause(&contended, &refuses), None);
+    assert_eq!(cause(&contended, &refuses), Some(Cause::ReturnsInTime));
+    assert_eq!(cause(&contended, &Profile { lacks_waiting: true, ..refuses }), None);
 }
 
 #[test]

@@ -57,7 +57,7 @@ fn a_refusal_is_a_leak_only_once_the_last_release_has_had_time_to_arrive() {
     let refused_at = |at| {
         let holder = record(&[(0, CallKind::Acquire, GRANTED), (100, CallKind::Release, DONE)]);
         let next = record(&[(at, CallKind::Acquire, Outcome::Refused { definite: true })]);
-        bug_of(vec![holder, next], &[], &renewed_lease())
+        bug_of(vec![holder, next], &[], &Profile { lacks_waiting: true, ..renewed_lease() })
     };
     assert_eq!(refused_at(102), None);
     assert_eq!(refused_at(200), Some(Property::NoLeak));
