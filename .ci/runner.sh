@@ -8,6 +8,9 @@ export CI=true
 # A fresh clone gains nothing from incremental compilation.
 [ -d target/debug/incremental ] && [ -n "$(ls target/debug/incremental)" ] || export CARGO_INCREMENTAL=0
 
+# shellcheck disable=SC2034 # Both scripts read it.
+mapfile -t slow_tests < <(grep --invert-match '^#' .ci/slow-tests)
+
 scratch=$(mktemp -d)
 declare -A lanes=()
 trap 'kill -- "${lanes[@]/#/-}" 2> /dev/null || true; rm -rf "$scratch"' EXIT

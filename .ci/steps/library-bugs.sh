@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Checks that `locklab test` finds two known bugs in redis-py, and passes the release that fixed one of them.
+# With `cluster`, it checks the cheapest published result on a cluster instead, with a server version that Locklab installs.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
@@ -10,22 +11,24 @@ command -v redis-server > /dev/null || reports/scripts/install-servers.sh redis-
 
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
-python3 scenarios/library-bugs/run.py --locklab "$PWD/target/release/locklab" --work "$scratch" --runs 110 --first \
+
+if [ "${1:-}" = cluster ]; then
+    need micromamba
+    # shellcheck disable=SC1091
+    . target/clients/activate
+    XDG_CACHE_HOME=$scratch/cache python3 scenarios/library-bugs/clusters.py --locklab "$PWD/target/release/locklab" \
+        --work "$scratch" --jobs 1 redis-sentinel
+    exit
+fi
+
+# One job makes the results independent of the machine.
+python3 scenarios/library-bugs/run.py --locklab "$PWD/target/release/locklab" --work "$scratch" --jobs 1 --runs 110 --first \
     redis-py-setnx-expire redis-py-async-cancel redis-py-async-cancel-fixed
 
 # A sample of the seeded mistakes, and a valid design.
 python3 scenarios/library-bugs/seeded/score.py --locklab target/release/locklab --work "$scratch/seeded" --runs 100 \
     renewed.gives-up-at-first-error renewed.trusts-two-leases renewed.error-skips-release fixed.only-first-name-tested \
-    fixed.ignores-timeout connection.check-is-a-flag
-
-# The cheapest published result on a cluster, with a server version that Locklab installs.
-need micromamba
-(
-    # shellcheck disable=SC1091
-    . target/clients/activate
-    XDG_CACHE_HOME=$scratch/cache python3 scenarios/library-bugs/clusters.py --locklab "$PWD/target/release/locklab" \
-        --work "$scratch" --jobs 1 redis-sentinel
-)
+    fixed.ignores-timeout connection.check-is-a-flag fair-semaphore.prunes-on-release quorum.one-error-fails-the-acquire
 
 # A finding names the faulty line, survives a harmless change to the library, and passes once it is fixed.
 expect() {

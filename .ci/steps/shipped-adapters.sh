@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
-# Runs a few cases of `locklab test` with one shipped adapter in each language that has a kit.
+# Runs a few cases of `locklab test` with each of these shipped adapters.
+#
+#     shipped-adapters.sh ADAPTER...
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
@@ -17,7 +19,7 @@ trap 'rm -rf "$scratch"' EXIT
 npm install --silent --no-audit --no-fund --no-update-notifier --prefix "$scratch" ioredis@5
 export NODE_PATH=$scratch/node_modules
 
-for adapter in redis-py ioredis redsync redisson; do
+for adapter in "${@:?name an adapter}"; do
     status=0
     target/release/locklab test "$adapter" --server redis --runs 3 --time 10m --jobs 1 --quiet \
         --out "$scratch/findings" > "$scratch/log" 2>&1 || status=$?
