@@ -35,7 +35,23 @@ pub(super) fn cases(
     );
     let mut workloads = Vec::from_iter(failures.iter().map(repeated));
     workloads.insert(1, timeouts());
-    workloads.into_iter().map(|it| suite::case(profile, lease, it)).collect()
+    let queue = profile.features.fair.then(|| Case::new(lease, standing_queue(profile)));
+    queue
+        .into_iter()
+        .chain(workloads.into_iter().map(|it| suite::case(profile, lease, it)))
+        .collect()
+}
+
+/// All clients queue again as soon as they have released the lock, so that the order of two waiters
+/// is tested at every value of a counter.
+fn standing_queue(profile: &Profile) -> Workload {
+    const SPACING: Ticks = 70;
+    let (clients, hold) = (profile.contenders(), (SPACING * profile.permits() as Ticks).min(600));
+    let turn = |number: usize| {
+        let client = number % clients;
+        Session::new(client, SPACING / 2 * client as Ticks, hold + SPACING)
+    };
+    (0..REPETITIONS as usize + clients).map(turn).collect()
 }
 
 /// An ordinary session follows each failure, so that the next fault does not hit a reconnection.
