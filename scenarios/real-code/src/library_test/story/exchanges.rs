@@ -129,7 +129,7 @@ impl Teller<'_> {
     }
 
     /// True if a fault hit its client while the message was under way.
-    fn is_struck(&self, message: &Transmission) -> bool {
+    fn is_hit(&self, message: &Transmission) -> bool {
         let end = message.arrived.unwrap_or(self.history.end).min(message.sent + self.noticeable);
         let mut faults = self.history.disturbances.iter().filter(|it| it.affects(message.client));
         faults.any(|it| it.hit_message && (message.sent..=end).contains(&it.from))
@@ -142,7 +142,7 @@ impl Teller<'_> {
             let start = starts
                 .entry(write.client)
                 .or_insert_with(|| first_call(self.history, write.client));
-            let is_unusual = self.transit(write) != Fate::Ordinary && self.is_struck(write);
+            let is_unusual = self.transit(write) != Fate::Ordinary && self.is_hit(write);
             if start.is_none_or(|it| write.sent < it) || write.text == CONTROL && !is_unusual {
                 continue;
             }
@@ -206,18 +206,18 @@ impl Teller<'_> {
             if !is_full {
                 kind.dedup();
             }
-            let is_struck = exchange.iter().any(|it| self.is_struck(it));
-            let kind = (is_full.then_some(server), kind, is_struck && !is_full);
+            let is_hit = exchange.iter().any(|it| self.is_hit(it));
+            let kind = (is_full.then_some(server), kind, is_hit && !is_full);
             let ends = periods.entry((client, period)).or_default().entry(kind);
             let (_, last) = ends.or_insert((index, index));
             if detail != Detail::Brief && !text.eq_ignore_ascii_case("ping") {
                 *last = index;
             }
-            shown.extend((is_struck && is_full).then_some(index));
+            shown.extend((is_hit && is_full).then_some(index));
         }
         for kinds in periods.into_values() {
-            let struck = kinds.iter().filter(|((_, _, is_struck), _)| *is_struck);
-            shown.extend(struck.flat_map(|(_, ends)| <[usize; 2]>::from(*ends)));
+            let hit = kinds.iter().filter(|((_, _, is_hit), _)| *is_hit);
+            shown.extend(hit.flat_map(|(_, ends)| <[usize; 2]>::from(*ends)));
             let ends: BTreeSet<usize> = kinds.into_values().flat_map(<[usize; 2]>::from).collect();
             shown.extend(
                 ends.iter().take(MAX_AT_EACH_END).chain(ends.iter().rev().take(MAX_AT_EACH_END)),
@@ -229,8 +229,7 @@ impl Teller<'_> {
     fn tell(&mut self, exchange: &Exchange, steps: &mut Vec<Step>) {
         for (place, message) in exchange.iter().enumerate() {
             let (fate, sent) = (self.fate(exchange, place), message.sent);
-            let is_decisive =
-                fate != Fate::Ordinary || exchange.iter().any(|it| self.is_struck(it));
+            let is_decisive = fate != Fate::Ordinary || exchange.iter().any(|it| self.is_hit(it));
             let source = message.source.as_ref();
             let source = source.filter(|it| self.cited.insert((*it).clone()) || is_decisive);
             let source = source.map(|lines| format!("  [{lines}]")).unwrap_or_default();
