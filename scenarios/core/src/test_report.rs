@@ -204,7 +204,7 @@ impl TestFinding {
     /// A name that is unique within a report, such as `no-leak-crash`.
     pub fn id(&self) -> String {
         if let Some(id) = self.invariant_id() {
-            return if self.follows_data_loss() { id + "-after-data-loss" } else { id };
+            return id + if self.follows_data_loss() { "-after-data-loss" } else { "" } + &self.cause_suffix();
         }
         let name = self.cause().map_or_else(|| self.guarantee.to_string(), |it| it.to_string());
         self.faults.iter().fold(name, |id, fault| format!("{id}-{fault}"))

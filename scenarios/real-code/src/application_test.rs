@@ -1,56 +1,28 @@
 //! `locklab test DIR`: tests an unmodified application against its own invariants.
 //!
 //! `app.toml` names the servers, the workers and the checks. A run without faults, the *survey*,
-//! shows the workers' messages and the timeouts in them. Each further run injects faults at some of
-//! those messages, lets the application recover, and runs the checks.
+//! shows the workers' operations and the timeouts in them. Each further run injects faults at some of
+//! those operations, lets the application recover, and runs the checks.
 //!
 //! A fault is stored with its exact time. Runs are deterministic, so a run repeats the one that it
 //! was derived from until that time, and the fault meets the same message.
+//!
+//! Each of these modules imports only those before it: `description`, `observation`, `checking`,
+//! `running`, `planning`, `reporting` and `testing`.
 
-mod amqp;
-mod application;
-mod artifact;
-mod assertions;
-mod baseline;
-mod build;
-mod case;
-mod catalogue;
-mod config;
-mod context;
-mod driver;
-#[doc(hidden)]
-pub mod env_file;
-mod exception;
-mod focus;
-mod invariant;
-mod kubernetes;
-mod limits;
-mod mounts;
-mod outcome;
-#[doc(hidden)]
-pub mod parts;
-mod plan;
-mod rare;
-mod references;
-mod requests;
-mod runner;
-mod scenario;
-mod search;
-mod sequels;
-mod server;
-mod steps;
-mod story;
-mod survey;
-mod traffic;
-mod user;
-mod variables;
-mod waits;
-mod worker;
-mod workload;
+mod checking;
+mod description;
+mod observation;
+mod planning;
+mod reporting;
+mod running;
+mod testing;
 
-pub use application::{Application, ENDPOINT_COMMAND};
-pub use artifact::{ApplicationArtifact, ApplicationReplay};
-pub use config::APP_FILE;
-pub use context::{Overrides, read_env_file};
-pub use scenario::ApplicationScenario;
-pub use workload::test;
+pub use description::application::{Application, ENDPOINT_COMMAND, ENDPOINT_FAILURE_PATH};
+pub use description::config::APP_FILE;
+pub use description::context::{Overrides, read_env_file};
+#[doc(hidden)]
+pub use description::{env_file, parts};
+pub use reporting::artifact::{ApplicationArtifact, ApplicationReplay};
+pub use reporting::scenario::ApplicationScenario;
+pub use testing::test;

@@ -50,3 +50,6 @@ pub use locklab_sim::clock::Clocks;
 pub use network::{Network, Packet, PacketKind};
 pub use platform::{Snapshot, World, addresses_are_random, probe};
 pub use trace::{Call, Difference, first_difference};
+
+/// What the wall clocks show at the start of a world, since 1970.
+pub const START_OF_WALL_CLOCK: std::time::Duration = std::time::Duration::from_secs(1_800_000_000);

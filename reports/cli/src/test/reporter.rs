@@ -156,6 +156,10 @@ impl<S: Subject> Observer<S::Artifact> for Reporter<'_, S> {
         self.status.set(format!("{runs}, {}", many(report.findings.len(), "bug")));
     }
 
+    fn tell(&self, line: &str) {
+        self.status.tell(line);
+    }
+
     fn save_unshrunk(
         &self,
         report: &TestReport,
@@ -208,6 +212,7 @@ impl<S: Subject> Observer<S::Artifact> for Reporter<'_, S> {
         let notes = &mut lock(&self.state).notes;
         *notes += 1;
         let what = match report.is_of_application() {
+            true if finding.faults.iter().any(|it| it == TestFinding::WORKER_FAILURE) => TestFinding::WORKER_FAILURE.to_owned(),
             true => "check-did-not-run".to_owned(),
             false => format!("{notes}-{}", finding.guarantee),
         };

@@ -5,6 +5,8 @@
 
 use super::{Cause, GuaranteeRow, Property, TestFinding, TestReport};
 
+const CAUSE: &str = "cause-";
+
 #[doc(hidden)]
 impl TestFinding {
     /// The kind of fault of a finding in which a restart erased the data of a server.
@@ -17,6 +19,28 @@ impl TestFinding {
     /// Whether this is its id or that of its check, which covers the findings after a data loss too.
     pub fn has_name(&self, name: &str) -> bool {
         self.id() == name || self.invariant_id().is_some_and(|id| id == name)
+    }
+
+    /// Marks a saved run in which a worker has failed to start, or that has ended early.
+    pub const WORKER_FAILURE: &str = "worker-failure";
+
+    /// Adds the signature of a violation after a fault at a step. The name of its check accepts it too.
+    pub fn sign_invariant(&mut self, step: Option<&str>) {
+        let (id, check) = (self.id(), self.invariant_id().unwrap_or_default());
+        let place = step.map_or("without faults".to_owned(), |it| format!("at {}", it.replace([',', ';', '"', '\\'], " ")));
+        self.add_signature(&format!("{id}, {place}"), Some(&format!("{check}, {id}, {place}")));
+    }
+
+    /// Numbers a further cause of the same violation, so that its id is its own.
+    pub fn number_after(&mut self, others: &[Self]) {
+        let is_alike = |it: &&Self| it.invariant_id() == self.invariant_id() && it.follows_data_loss() == self.follows_data_loss();
+        let count = others.iter().filter(is_alike).count();
+        self.faults.extend((count > 0).then(|| format!("{CAUSE}{}", count + 1)));
+    }
+
+    /// What that has added to its id.
+    pub(super) fn cause_suffix(&self) -> String {
+        self.faults.iter().find(|it| it.starts_with(CAUSE)).map(|it| format!("-{it}")).unwrap_or_default()
     }
 
     pub fn invariant_summary(name: &str, text: &str) -> String {

@@ -26,6 +26,8 @@ pub(crate) enum Action {
     PowerOff,
     /// The message is lost, and the client's connections to that service are reset.
     Reset,
+    /// An application's endpoint answers one request with HTTP 503, and does not carry it out.
+    Error,
     /// The pending call is cancelled.
     Cancel,
     /// The hold ends early, so that its release races with a renewal. This disturbs nothing.
@@ -111,6 +113,7 @@ impl Action {
             Self::Crash
             | Self::PowerOff
             | Self::Reset
+            | Self::Error
             | Self::Cancel
             | Self::Release
             | Self::Stop
@@ -160,6 +163,7 @@ impl Action {
         let name = match self {
             Self::PowerOff => "power loss",
             Self::Reset => "connection reset",
+            Self::Error => "reply with HTTP 503",
             Self::Stop => "graceful stop",
             Self::Deploy(_) => "rolling deploy with an overlap",
             Self::Late(size) => return format!("a start that is {} late", seconds(tick * size)),
@@ -209,7 +213,7 @@ impl Action {
 
     /// True if only the supervisor of an application can inject it.
     pub(crate) fn needs_supervisor(self) -> bool {
-        matches!(self, Self::Stop | Self::Deploy(_) | Self::Late(_))
+        matches!(self, Self::Stop | Self::Deploy(_) | Self::Late(_) | Self::Error)
     }
 
     /// True if it ends the process of a client.
@@ -256,6 +260,7 @@ impl Action {
         match self {
             Self::Crash | Self::PowerOff => "crash",
             Self::Reset => "reset",
+            Self::Error => "error",
             Self::Cancel => "cancel",
             Self::Release => "release",
             Self::Stop => "stop",

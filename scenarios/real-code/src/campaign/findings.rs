@@ -11,6 +11,9 @@ const MAX_DOUBTS: u32 = 2;
 
 /// Recognises the same bug in different runs. By default, only equal causes are related.
 pub(crate) trait Cause: Clone + Ord + Send {
+    /// Whether two causes are one finding if a chain of others connects them.
+    const IS_TRANSITIVE: bool = false;
+
     /// True if this cause, that of a shrunk case, may account for the other.
     fn explains(&self, other: &Self) -> bool {
         self == other
@@ -105,11 +108,12 @@ impl<R: Runner> Findings<R> {
     /// The position of the finding that a shrunk bug joins. An accepted finding never takes in a bug
     /// that is not accepted.
     pub(super) fn group_for(&self, cause: &R::Cause, is_accepted: bool) -> Option<usize> {
-        // Only the first member counts, so that a chain of variants cannot join two bugs.
-        self.groups.iter().map(|group| &group.members[0]).position(|first| {
-            first.is_accepted == is_accepted
-                && (first.cause.explains(cause) || cause.explains(&first.cause))
-        })
+        // Usually only the first member counts, so that a chain of variants cannot join two bugs.
+        let members = if <R::Cause as Cause>::IS_TRANSITIVE { usize::MAX } else { 1 };
+        let is_related = |it: &Finding<R>| {
+            it.is_accepted == is_accepted && (it.cause.explains(cause) || cause.explains(&it.cause))
+        };
+        self.groups.iter().position(|group| group.members.iter().take(members).any(is_related))
     }
 
     /// Adds a bug as a new finding, or as a variant of a known one. Returns the position and the
@@ -133,6 +137,8 @@ impl<R: Runner> Findings<R> {
         if is_variant {
             known.add_variant(&text);
             R::add_variant(&mut members[0].artifact, new.artifact.clone());
+        }
+        if is_variant || <R::Cause as Cause>::IS_TRANSITIVE {
             members.push(new);
         }
         (is_variant || is_extended).then_some((position, &members[0].artifact))

@@ -7,10 +7,10 @@ use super::shrink::{Shrinker, Shrunk};
 use super::tally::Tally;
 use super::workload::{Case, Observer, Runner, Witness, Workload};
 use crate::RealError;
-use locklab_scenarios_core::test_report::{SCHEMA, TestReport};
+use locklab_scenarios_core::test_report::{SCHEMA, TestFinding, TestReport};
 use locklab_sim::runs_are_stopped;
 use std::path::PathBuf;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
 /// How often a random case is drawn again because it has the faults of a known bug.
 const REDRAWS: usize = 4;
@@ -33,12 +33,25 @@ struct State<R: Runner, W: Workload<R>> {
     tally: Tally,
     /// The number of cases that have been started.
     issued: u64,
+    /// The number of standard cases that are running, and may lead to further ones.
+    running: usize,
 }
 
 struct Campaign<'a, R: Runner, W: Workload<R>> {
     budget: &'a Budget<'a>,
     observer: &'a dyn Observer<R::Artifact>,
     state: Mutex<State<R, W>>,
+    has_run: Condvar,
+}
+
+/// Counts a standard case as running until it is dropped, even by a panic.
+struct Running<'a, 'b, R: Runner, W: Workload<R>>(&'a Campaign<'b, R, W>);
+
+impl<R: Runner, W: Workload<R>> Drop for Running<'_, '_, R, W> {
+    fn drop(&mut self) {
+        self.0.state().running -= 1;
+        self.0.has_run.notify_all();
+    }
 }
 
 /// Fills in what every report has.
@@ -69,7 +82,7 @@ pub(crate) fn unprepared(
 /// Runs a plan, and completes a report that names what is tested.
 /// `runner` serves this thread, and `new_runner` is called on each other one.
 pub(crate) fn run<R: Runner, W: Workload<R>>(
-    Plan { workload, jobs, first, claim }: Plan<R, W>,
+    Plan { mut workload, jobs, first, claim }: Plan<R, W>,
     report: TestReport,
     (mut runner, new_runner): (R, impl Fn() -> R + Sync),
     budget: &Budget<'_>,
@@ -79,8 +92,10 @@ pub(crate) fn run<R: Runner, W: Workload<R>>(
     let (mut tally, issued) = (Tally::new(stamp(report, budget)), u64::from(first.is_some()));
     tally.report.suite.planned = schedule.remaining(Source::Standard) + issued;
     tally.report.boundaries.planned = schedule.remaining(Source::Enumerated);
-    let state = Mutex::new(State { workload, schedule, findings: Findings::new(), tally, issued });
-    let campaign = Campaign { budget, observer, state };
+    schedule.jobs().for_each(|job| workload.queued(job.purpose));
+    workload.news().iter().for_each(|line| observer.tell(line));
+    let state = Mutex::new(State { workload, schedule, findings: Findings::new(), tally, issued, running: 0 });
+    let campaign = Campaign { budget, observer, state, has_run: Condvar::new() };
     if let Some(run) = first {
         campaign.evaluate(&mut runner, Source::Standard.job(R::summary(&run).case.clone()), &run);
     }
@@ -116,11 +131,19 @@ impl<R: Runner, W: Workload<R>> Campaign<'_, R, W> {
 
     /// The next job, or `None` if the test is over.
     fn next_job(&self) -> Option<Job<R::Case, W::Purpose>> {
-        let state = &mut *self.state();
-        let is_standard = state.schedule.remaining(Source::Standard) > 0;
-        if self.has_found_enough(state) || !self.budget.allows(state.issued, is_standard) {
-            return None;
+        let mut guard = self.state();
+        loop {
+            let is_standard = guard.schedule.remaining(Source::Standard) > 0;
+            if self.has_found_enough(&guard) {
+                return None;
+            } else if self.budget.allows(guard.issued, is_standard) {
+                break;
+            } else if guard.running == 0 || !self.budget.allows(guard.issued, true) {
+                return None;
+            }
+            guard = self.has_run.wait(guard).unwrap_or_else(PoisonError::into_inner);
         }
+        let state = &mut *guard;
         let mut job = state.schedule.next().or_else(|| {
             let draws = std::iter::from_fn(|| state.workload.random());
             let (_, (purpose, case)) = draws.enumerate().find(|(draw, (_, case))| {
@@ -130,21 +153,28 @@ impl<R: Runner, W: Workload<R>> Campaign<'_, R, W> {
         })?;
         state.workload.adapt(&mut job.case);
         state.issued += 1;
+        state.running += usize::from(job.source == Source::Standard);
         Some(job)
     }
 
     fn work(&self, mut runner: R) {
         while let Some(job) = self.next_job() {
+            let _running = (job.source == Source::Standard).then(|| Running(self));
             match runner.run(job.case.clone()) {
                 Ok(run) => self.evaluate(&mut runner, job, &run),
                 Err(_) if self.budget.is_interrupted() => {}
-                Err(error) => self.record_error(job, &error),
+                Err(error) => {
+                    let unfinished = runner.unfinished().map(|it| runner.describe(&it));
+                    self.record_error(job, &error, unfinished);
+                }
             }
+            let news = self.state().workload.news();
+            news.iter().for_each(|line| self.observer.tell(line));
             self.observer.ran(&self.state().tally.report);
         }
     }
 
-    fn record_error(&self, job: Job<R::Case, W::Purpose>, error: &RealError) {
+    fn record_error(&self, job: Job<R::Case, W::Purpose>, error: &RealError, unfinished: Option<(TestFinding, R::Artifact)>) {
         let State { workload, schedule, tally, .. } = &mut *self.state();
         tally.missed_steps.extend(job.step);
         match job.source {
@@ -155,7 +185,10 @@ impl<R: Runner, W: Workload<R>> Campaign<'_, R, W> {
         }
         if !workload.ended_early(job.purpose) {
             schedule.charge(job.source, FAILED_RUN_STEPS);
+            let first = unfinished.filter(|_| tally.report.inconclusive_runs == 0);
+            let replay = first.and_then(|it| self.observer.save_note(&tally.report, &it.0, &it.1));
             tally.ended_early(error);
+            replay.into_iter().for_each(|it| tally.warn(format!("to repeat the run that ended early: `{it}`")));
         }
     }
 
@@ -166,7 +199,10 @@ impl<R: Runner, W: Workload<R>> Campaign<'_, R, W> {
             let exercised = tally.report.guarantees.clone();
             let seen = workload.observe(job.purpose, run, tally);
             schedule.charge(job.source, summary.steps);
-            seen.follow_ups.into_iter().for_each(|job| schedule.add(job));
+            for job in seen.follow_ups {
+                workload.queued(job.purpose);
+                schedule.add(job);
+            }
             // A random case is as good as any other while one of its faults has an effect.
             let needed = if job.source.is_systematic() { faults } else { faults.min(1) };
             if summary.effective_faults >= needed || !seen.bugs.is_empty() {

@@ -40,7 +40,7 @@ impl Source {
     }
 
     pub(crate) fn job<C, P: Default>(self, case: C) -> Job<C, P> {
-        Job { source: self, case, purpose: P::default(), step: None }
+        Job { source: self, case, purpose: P::default(), step: None, rank: 0 }
     }
 }
 
@@ -50,6 +50,8 @@ pub(crate) struct Job<C, P> {
     pub(crate) purpose: P,
     /// The step of the work that it must hit, if the report claims that.
     pub(crate) step: Option<String>,
+    /// It precedes the jobs of its source that have a higher rank, even if those were added earlier.
+    pub(crate) rank: u8,
 }
 
 pub(super) struct Schedule<C, P> {
@@ -68,7 +70,12 @@ impl<C, P> Schedule<C, P> {
     }
 
     pub(super) fn add(&mut self, job: Job<C, P>) {
-        self.queues.entry(job.source).or_default().push_back(job);
+        let queue = self.queues.entry(job.source).or_default();
+        queue.insert(queue.partition_point(|it| it.rank <= job.rank), job);
+    }
+
+    pub(super) fn jobs(&self) -> impl Iterator<Item = &Job<C, P>> {
+        self.queues.values().flatten()
     }
 
     pub(super) fn remaining(&self, source: Source) -> u64 {

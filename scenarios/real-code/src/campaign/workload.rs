@@ -55,6 +55,11 @@ pub(crate) trait Runner: Sized {
 
     fn run(&mut self, case: Self::Case) -> Result<Self::Run, RealError>;
 
+    /// The part of the last run that has taken place, if that run has ended early and is worth saving.
+    fn unfinished(&mut self) -> Option<Witness<Self>> {
+        None
+    }
+
     fn summary(run: &Self::Run) -> Summary<'_, Self::Case>;
 
     /// Returns `None` if the violation is an effect of how the case was run.
@@ -106,6 +111,14 @@ pub(crate) trait Workload<R: Runner>: Send {
     /// The next case of the search, if there is a search.
     fn random(&mut self) -> Option<(Self::Purpose, R::Case)>;
 
+    /// A job has entered the queue of this shard.
+    fn queued(&mut self, _purpose: Self::Purpose) {}
+
+    /// Takes the lines about its progress that the user has not seen yet.
+    fn news(&mut self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Adapts a case to what has been learnt since it was planned.
     fn adapt(&self, _case: &mut R::Case) {}
 
@@ -142,6 +155,9 @@ pub(crate) trait Workload<R: Runner>: Send {
 pub trait Observer<Artifact>: Sync {
     /// A case has been run.
     fn ran(&self, report: &TestReport);
+
+    /// A line about the progress of the test.
+    fn tell(&self, _line: &str) {}
 
     /// Saves a bug before it is announced, so that it is not lost if the test is killed. Returns where.
     fn save_unshrunk(&self, _: &TestReport, _: &TestFinding, _: &Artifact) -> Option<PathBuf> {

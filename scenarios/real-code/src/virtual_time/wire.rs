@@ -1,4 +1,4 @@
-//! Renders the bytes of a TCP connection as one line of text per write.
+//! Decodes the bytes of a TCP connection into [frames](Frame), and one line of text per write.
 //!
 //! The protocol is recognised from the first bytes on the connection. A message that takes several
 //! writes is rendered with the last of them. Bytes that cannot be decoded are shown with their
@@ -6,6 +6,7 @@
 
 mod amqp;
 mod etcd;
+pub(crate) mod frame;
 mod http;
 mod http2;
 mod memcached;
@@ -19,8 +20,9 @@ mod redis;
 mod tests;
 mod zookeeper;
 
-pub(super) use redis::Scripts;
+pub(crate) use redis::Scripts;
 
+use frame::{Call, Frame, Status};
 use reader::Reader;
 
 /// The text of a write that has only bookkeeping, or only the first part of a message.
@@ -43,7 +45,7 @@ const MIN_PRINTABLE_RUN: usize = 4;
 
 /// The sender of a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Sender {
+pub(crate) enum Sender {
     /// The side that opened the connection.
     Client,
     /// The side that accepted it.
@@ -60,13 +62,22 @@ enum Stuck {
 /// The text of one message. It is empty for bookkeeping.
 type Decoded = Result<String, Stuck>;
 
+/// One message of a protocol.
+#[derive(Clone, Debug)]
+pub(crate) struct Piece {
+    /// It is empty for bookkeeping, and its secrets are not masked.
+    pub(crate) text: String,
+    /// The requests and replies that it completes.
+    pub(crate) frames: Vec<Frame>,
+}
+
 /// The application protocol of a connection, and what must be remembered to decode it.
 #[derive(Clone, Debug, Default)]
 enum Protocol {
     #[default]
     Unknown,
-    Redis,
-    Memcached,
+    Redis(redis::Session),
+    Memcached(memcached::Session),
     MongoDb,
     Nats,
     Amqp(amqp::Session),
@@ -79,7 +90,7 @@ enum Protocol {
 
 /// Decodes one connection. It must be given every write, in order.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Decoder {
+pub(crate) struct Decoder {
     protocol: Protocol,
     /// The start of an incomplete message, by sender.
     buffers: [Vec<u8>; 2],
@@ -92,61 +103,93 @@ impl Protocol {
             Sender::Server if mysql::is_greeting(bytes) => Self::MySql(Default::default()),
             Sender::Server => Self::Unknown,
             Sender::Client => match bytes {
-                [b'*', b'1'..=b'9', ..] | [b'P', b'I', b'N', b'G', b'\r', ..] => Self::Redis,
+                [b'*', b'1'..=b'9', ..] | [b'P', b'I', b'N', b'G', b'\r', ..] => Self::Redis(Default::default()),
                 _ if bytes.starts_with(amqp::PREFACE) => Self::Amqp(Default::default()),
                 _ if bytes.starts_with(http2::PREFACE) => Self::Http2(Default::default()),
                 _ if http::is_request(bytes) => Self::Http(Default::default()),
                 _ if postgres::is_startup(bytes) => Self::Postgres(Default::default()),
                 _ if zookeeper::is_connect(bytes) => Self::ZooKeeper(Default::default()),
                 _ if mongodb::is_request(bytes) => Self::MongoDb,
-                _ if memcached::is_request(bytes) => Self::Memcached,
+                _ if memcached::is_request(bytes) => Self::Memcached(Default::default()),
                 _ => Self::Unknown,
             },
         }
     }
 
-    fn next(&mut self, sender: Sender, input: &mut Reader<'_>, scripts: &mut Scripts) -> Decoded {
+    fn next(
+        &mut self,
+        sender: Sender,
+        input: &mut Reader<'_>,
+        (scripts, frames): (&mut Scripts, &mut Vec<Frame>),
+    ) -> Decoded {
         match self {
             Self::Unknown => Err(Stuck::Malformed),
-            Self::Redis => redis::next(sender, input, scripts),
-            Self::Memcached => memcached::next(input),
-            Self::MongoDb => mongodb::next(input),
-            Self::Nats => nats::next(input),
-            Self::Amqp(session) => session.next(sender, input),
-            Self::Postgres(session) => session.next(sender, input),
-            Self::MySql(session) => session.next(sender, input),
-            Self::ZooKeeper(session) => session.next(sender, input),
-            Self::Http(session) => session.next(sender, input),
-            Self::Http2(session) => session.next(sender, input),
+            Self::Redis(session) => session.next(sender, input, scripts, frames),
+            Self::Memcached(session) => session.next(sender, input, frames),
+            Self::MongoDb => mongodb::next(sender, input, frames),
+            Self::Nats => nats::next(input, frames),
+            Self::Amqp(session) => session.next(sender, input, frames),
+            Self::Postgres(session) => session.next(sender, input, frames),
+            Self::MySql(session) => session.next(sender, input, frames),
+            Self::ZooKeeper(session) => session.next(sender, input, frames),
+            Self::Http(session) => session.next(sender, input, frames),
+            Self::Http2(session) => session.next(sender, input, frames),
         }
     }
 }
 
+/// The channel of the requests and replies that cannot be decoded.
+pub(crate) const OPAQUE: u64 = u64::MAX;
+
 impl Decoder {
     /// Renders one write as a single line.
     pub(super) fn render(&mut self, sender: Sender, bytes: &[u8], scripts: &mut Scripts) -> String {
+        line(self.decode(sender, bytes, scripts).iter().map(|it| &*it.text))
+    }
+
+    pub(crate) fn is_amqp(&self) -> bool {
+        matches!(self.protocol, Protocol::Amqp(_))
+    }
+
+    /// The messages that a write completes.
+    pub(crate) fn decode(&mut self, sender: Sender, bytes: &[u8], scripts: &mut Scripts) -> Vec<Piece> {
         if matches!(self.protocol, Protocol::Unknown) {
             self.protocol = Protocol::detect(sender, bytes);
         }
         let buffer = &mut self.buffers[sender as usize];
         buffer.extend_from_slice(bytes);
-        let (mut unread, mut parts) = (&buffer[..], Vec::new());
+        let (mut unread, mut pieces) = (&buffer[..], Vec::new());
         while !unread.is_empty() {
-            let mut input = Reader(unread);
-            match self.protocol.next(sender, &mut input, scripts) {
+            let (mut input, mut frames) = (Reader(unread), Vec::new());
+            match self.protocol.next(sender, &mut input, (scripts, &mut frames)) {
                 Ok(text) => {
-                    parts.push(text);
+                    pieces.push(Piece { text, frames });
                     unread = input.0;
                 }
                 Err(Stuck::Incomplete) if unread.len() <= MAX_MESSAGE => break,
-                Err(_) => parts.push(undecoded(std::mem::take(&mut unread))),
+                Err(_) => pieces.push(opaque(sender, std::mem::take(&mut unread))),
             }
         }
         let decoded = buffer.len() - unread.len();
         buffer.drain(..decoded);
-        parts.retain(|part| !part.trim().is_empty());
-        if parts.is_empty() { CONTROL.to_owned() } else { fit(&parts.join("; "), FULL_LENGTH) }
+        pieces
     }
+}
+
+fn opaque(sender: Sender, bytes: &[u8]) -> Piece {
+    let words = bytes.split(|byte| !byte.is_ascii_graphic());
+    let words = words.filter(|run| run.len() >= MIN_PRINTABLE_RUN).map(value);
+    let frame = match sender {
+        Sender::Client => Frame::Request { channel: OPAQUE, call: Call::Opaque(words.collect()) },
+        Sender::Server => Status::Done.reply(OPAQUE),
+    };
+    Piece { text: undecoded(bytes), frames: vec![frame] }
+}
+
+/// The texts of some messages as one line, without secrets.
+pub(crate) fn line<'a>(texts: impl Iterator<Item = &'a str>) -> String {
+    let parts = Vec::from_iter(texts.filter(|part| !part.trim().is_empty()));
+    if parts.is_empty() { CONTROL.to_owned() } else { fit(&parts.join("; "), FULL_LENGTH) }
 }
 
 /// Replaces each run of whitespace or control characters with one space, and omits the middle of a
@@ -200,7 +243,7 @@ pub(super) fn single_line(text: &str) -> String {
 }
 
 /// A rendered message for a trace.
-pub(super) fn brief(text: &str) -> String {
+pub(crate) fn brief(text: &str) -> String {
     single_line(&abbreviate_scripts(text, |_| true))
 }
 

@@ -2,6 +2,7 @@
 
 use super::abi::*;
 use super::channel::SCRATCH_BYTES;
+use super::file_locks::FileLock;
 use super::process::{Pid, Tid};
 use super::scheduler::Turn;
 use super::syscall::{Outcome, Stop, is_deleted};
@@ -31,6 +32,7 @@ struct OpenFile {
     flags: c_int,
     closes_on_exec: bool,
     offset: u64,
+    locks: Vec<FileLock>,
 }
 
 #[derive(Debug)]
@@ -128,8 +130,10 @@ impl Turn<'_> {
             let copy = self.open_for_real(substitute, O_WRONLY)?;
             self.copy_file(fd, copy).and(self.execute(SYS_close, &[copy]))?;
         }
+        let (_, info) = self.read_real_file(&format!("/proc/self/fdinfo/{fd}"), SYS_read)?;
         Ok(Some(OpenFile {
             fd,
+            locks: String::from_utf8_lossy(&info).lines().filter_map(FileLock::parse).collect(),
             path: substitute.cloned().or(Some(path).filter(|path| !is_deleted(path))),
             flags: if substitute.is_some() { flags & !O_TMPFILE } else { flags },
             closes_on_exec: self.execute(SYS_fcntl, &[fd, F_GETFD as u64])? != 0,
@@ -184,6 +188,10 @@ impl Turn<'_> {
             if mapping.is_writable {
                 self.follow_mapping(&mapping.path);
             }
+        }
+        // Closing any descriptor of a file releases its record locks, so this comes last.
+        for file in &frozen.files {
+            file.locks.iter().try_for_each(|lock| self.lock_again(file.fd, *lock))?;
         }
         Ok(())
     }

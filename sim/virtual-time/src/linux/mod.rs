@@ -21,6 +21,7 @@ mod cpu;
 mod directory;
 mod disk;
 mod file;
+mod file_locks;
 mod frozen;
 mod image;
 mod isolated;

@@ -34,8 +34,8 @@ impl World {
     /// Freezes the world, for example once its servers are ready, so that runs can start from this
     /// point without paying for the start of each program.
     ///
-    /// Copies do not hold the file locks that guests hold now. Random generators that guests have
-    /// already seeded continue in the same way in every copy. All disks are synced.
+    /// Random generators that guests have already seeded continue in the same way in every copy. All
+    /// disks are synced.
     ///
     /// # Errors
     ///

@@ -15,6 +15,7 @@ const TIMER_SLACK: u64 = 50_000;
 /// What guests see in addition to the reading of the simulator's clock. Each read adds a
 /// nanosecond, so that no two are equal.
 fn offset(node: &Node, clock: Clock) -> i64 {
+    const _: () = assert!(EPOCH_SECONDS == crate::START_OF_WALL_CLOCK.as_secs());
     let epoch = EPOCH_SECONDS * SECOND - Clocks::default().read(Clock::Wall, Time::ZERO).0;
     let fixed = match clock {
         Clock::Monotonic => node.machine.monotonic_offset,

@@ -57,6 +57,7 @@ impl Injector {
                 return format!("has a {message} delayed by {duration}");
             }
             (Action::Reset, None) => "has its connections reset".to_owned(),
+            (Action::Error, _) => return "gets HTTP 503 for its next request".to_owned(),
             (Action::Stop, _) => "gets SIGTERM".to_owned(),
             (Action::Deploy(_), _) => {
                 return format!("is redeployed, and will overlap with its new copy for {duration}");

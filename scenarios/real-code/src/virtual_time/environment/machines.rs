@@ -7,13 +7,13 @@ use crate::virtual_time::scripted::{Conditions, scripted};
 use crate::virtual_time::topology::Topology;
 use locklab_host::environment::{Environment, Notice};
 use locklab_protocols::time::Time;
-use locklab_sim::outcome::TraceEvent;
 use locklab_virtual_time::{
-    Command, Delivery, Event, ExitStatus, NodeId, ProcessId, RequestId, World,
+    Command, Delivery, Event, ExitStatus, NodeId, ProcessId, RequestId, START_OF_WALL_CLOCK, World,
 };
 use std::collections::BTreeSet;
 use std::net::SocketAddrV4;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 /// Ready servers, a machine for each client, and then one that no fault reaches.
 pub(crate) struct Machines {
@@ -40,8 +40,8 @@ pub(crate) enum Activity {
         is_stderr: bool,
     },
     Exited(ProcessId, ExitStatus),
-    /// Bytes have arrived. They are decoded if a client sent or received them.
-    Message(Delivery, Option<String>),
+    /// Bytes have arrived.
+    Message(Delivery),
     /// A part of the reply to the caller's request, or `None` at its end.
     Reply(Option<Vec<u8>>),
     /// The machine in this slot has made the read of its wall clock that is watched.
@@ -102,6 +102,11 @@ impl Machines {
         self.environment.now()
     }
 
+    /// What a correct wall clock shows, since 1970.
+    pub(crate) fn wall_time(&self) -> Duration {
+        START_OF_WALL_CLOCK + self.environment.world.now().since(Time::ZERO)
+    }
+
     pub(crate) fn host_path(&self, guest: &Path) -> PathBuf {
         self.environment.world.host_path(guest)
     }
@@ -147,22 +152,9 @@ impl Machines {
         let is_own = |process| self.commands.contains(process);
         let activity = match event.map_err(engine_error)? {
             Some(Event::Delivered(delivery)) => {
-                let sent = it.run_time(delivery.sent);
-                it.tracer.delivery(it.world.now(), &delivery, sent);
-                let text = it.tracer.take().into_iter().find_map(|(_, event)| match event {
-                    TraceEvent::Delivered { message, .. } => {
-                        let unquoted =
-                            message.strip_prefix('`').and_then(|it| it.strip_suffix('`'));
-                        Some(unquoted.unwrap_or(&message).into())
-                    }
-                    _ => None,
-                });
-                Some(Activity::Message(Delivery { sent, ..delivery }, text))
+                Some(Activity::Message(Delivery { sent: it.run_time(delivery.sent), ..delivery }))
             }
-            Some(Event::Written(write)) => {
-                it.tracer.write(&write);
-                None
-            }
+            Some(Event::Written(_)) => None,
             Some(Event::Stdout { process, bytes }) if self.commands.contains(&process) => {
                 Some(Activity::Output { process, bytes, is_stderr: false })
             }

@@ -3,12 +3,18 @@
 //! Each method has its name from the specification. A message is rendered with the last frame of its
 //! body. Channels, consumer tags, credentials and most properties are omitted.
 
+use super::frame::{Command, Effect, Frame, Status};
 use super::{Decoded, MAX_MESSAGE, Reader, Sender, Stuck, value};
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 pub(super) const PREFACE: &[u8] = b"AMQP\0\0\x09\x01";
 
 const FRAME_END: u8 = 0xce;
+
+/// RabbitMQ closes a silent connection after two or three heartbeat timeouts, and only then delivers
+/// its messages again.
+const SILENT_TIMEOUTS: u64 = 3;
 
 /// The headers in which Celery and Spring say what kind of message it is.
 const KIND_HEADERS: [&[u8]; 2] = [b"task", b"__TypeId__"];
@@ -51,6 +57,7 @@ struct Content {
     after: String,
     body: Vec<u8>,
     missing: usize,
+    frame: Option<Frame>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -60,7 +67,7 @@ pub(super) struct Session {
 }
 
 impl Session {
-    pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>) -> Decoded {
+    pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>, frames: &mut Vec<Frame>) -> Decoded {
         if input.0.starts_with(b"A") {
             let is_known = input.frame(PREFACE.len())?.0 == PREFACE;
             return is_known.then(|| "connection.header".to_owned()).ok_or(Stuck::Malformed);
@@ -75,14 +82,19 @@ impl Session {
             return Err(Stuck::Malformed);
         }
         Ok(frame.render(|frame| match kind {
-            1 => self.method(key, frame),
-            8 => Some("heartbeat".to_owned()),
-            _ => self.content(key, kind == 2, frame),
+            1 => self.method(key, frame, frames),
+            8 => {
+                frames.push(Command::new("heartbeat", Effect::Chatter).notice());
+                Some("heartbeat".to_owned())
+            }
+            _ => self.content(key, kind == 2, frame, frames),
         }))
     }
 
-    fn method(&mut self, key: (bool, i16), mut frame: Reader<'_>) -> Option<String> {
+    fn method(&mut self, key: (bool, i16), mut frame: Reader<'_>, frames: &mut Vec<Frame>) -> Option<String> {
         let (class, method) = (frame.int16()?, frame.int16()?);
+        // The id of a reply differs from that of its request only in the last digit.
+        let channel = [key.1, class, method / 10].iter().fold(0, |all, it| all << 16 | u64::from(it.cast_unsigned()));
         let (_, class, methods) = METHODS.iter().find(|it| it.0 == class)?;
         let name = format!("{class}.{}", methods.iter().find(|it| it.0 == method)?.1);
         let after = match &*name {
@@ -90,14 +102,22 @@ impl Session {
             "basic.return" => format!(" {} {}", frame.int16()?, short(&mut frame)?),
             "basic.deliver" => short(&mut frame).and_then(|_| tag(&mut frame, &["redelivered"]))?,
             "basic.get-ok" => tag(&mut frame, &["redelivered"])?,
-            _ => return Some(format!("{name} {}", arguments(&name, frame)?).trim_end().to_owned()),
+            _ => {
+                frames.push(meaning(&name, (key.0, channel), frame));
+                return Some(format!("{name} {}", arguments(&name, frame)?).trim_end().to_owned());
+            }
         };
-        let before = format!("{name} {}", route(&mut frame)?);
-        self.contents.insert(key, Content { before, after, ..Content::default() });
+        let route = route(&mut frame)?;
+        let before = format!("{name} {route}");
+        let frame = Some(match &*name {
+            "basic.get-ok" => Status::Done.reply(channel),
+            _ => Command { is_claim: !key.0, ..Command::new(&name, Effect::Change).on(route) }.notice(),
+        });
+        self.contents.insert(key, Content { before, after, frame, ..Content::default() });
         Some(String::new())
     }
 
-    fn content(&mut self, key: (bool, i16), is_header: bool, frame: Reader<'_>) -> Option<String> {
+    fn content(&mut self, key: (bool, i16), is_header: bool, frame: Reader<'_>, frames: &mut Vec<Frame>) -> Option<String> {
         let content = self.contents.get_mut(&key)?;
         if is_header {
             content.read_header(frame)?;
@@ -108,7 +128,8 @@ impl Session {
         if content.missing > 0 {
             return Some(String::new());
         }
-        let Content { before, after, body, .. } = self.contents.remove(&key)?;
+        let Content { before, after, body, frame, .. } = self.contents.remove(&key)?;
+        frames.extend(frame);
         Some(format!("{before} {}{after}", value(&body)))
     }
 }
@@ -133,6 +154,29 @@ impl Content {
         self.before.extend(kind.map(|kind| format!(" ({kind})")));
         self.after += if is_persistent { "" } else { " transient" };
         Some(())
+    }
+}
+
+/// What a method without a message does.
+fn meaning(name: &str, (is_from_client, channel): (bool, u64), mut arguments: Reader<'_>) -> Frame {
+    let command = |effect| Command::new(name, effect);
+    let mut target = arguments;
+    let target = target.take(2).and_then(|_| short(&mut target)).unwrap_or_default();
+    match name {
+        "connection.tune-ok" => {
+            let timeout = arguments.take(6).and(arguments.int16()).map(i16::cast_unsigned);
+            let lease = timeout.map(|it| Duration::from_secs(u64::from(it) * SILENT_TIMEOUTS));
+            Command { lease, ..command(Effect::Read) }.notice()
+        }
+        "basic.ack" | "basic.nack" | "basic.reject" => command(Effect::Change).notice(),
+        "basic.get-empty" => Status::Empty.reply(channel),
+        _ if !is_from_client && name.ends_with("-ok") => Status::Done.reply(channel),
+        _ if !is_from_client || name.ends_with("-ok") => command(Effect::Chatter).notice(),
+        "basic.get" => Command { is_claim: true, ..command(Effect::Change).on(target) }.request(channel),
+        "queue.purge" | "queue.delete" => command(Effect::Change).on(target).request(channel),
+        "basic.recover" | "tx.commit" => command(Effect::Change).request(channel),
+        "basic.consume" | "queue.declare" => command(Effect::Read).on(target).request(channel),
+        _ => command(Effect::Chatter).request(channel),
     }
 }
 

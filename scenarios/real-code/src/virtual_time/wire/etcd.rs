@@ -1,6 +1,10 @@
 //! Renders the messages of etcd's API (<https://etcd.io/docs/v3.5/dev-guide/api_reference_v3/>),
 //! from Protocol Buffers or from its JSON gateway. The fields of other services are shown by number.
 
+mod commands;
+
+pub(super) use commands::{command, from_gateway, status};
+
 use super::{Reader, Sender, value};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::Value;

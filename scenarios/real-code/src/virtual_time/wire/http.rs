@@ -1,5 +1,6 @@
 //! Decodes HTTP/1.1 (RFC 9112): start lines and bodies, which may be chunked and compressed.
 
+use super::frame::{Call, Frame, Status};
 use super::{Decoded, MAX_MESSAGE, Reader, Sender, Stuck, etcd, undecoded};
 use miniz_oxide::inflate::{decompress_to_vec_with_limit, decompress_to_vec_zlib_with_limit};
 
@@ -19,6 +20,8 @@ struct Side {
     expected: Expected,
     /// The body so far, if it is compressed.
     compressed: Option<Vec<u8>>,
+    /// The request or the reply, until its body is complete.
+    frame: Option<Frame>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -36,7 +39,17 @@ pub(super) fn is_request(bytes: &[u8]) -> bool {
 }
 
 impl Session {
-    pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>) -> Decoded {
+    pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>, frames: &mut Vec<Frame>) -> Decoded {
+        let text = self.part(sender, input)?;
+        let side = &mut self.sides[sender as usize];
+        // A reply of unknown length may be a stream that never ends.
+        if matches!((side.expected, sender), (Expected::Head, _) | (Expected::Chunk | Expected::Anything, Sender::Server)) {
+            frames.extend(side.frame.take().map(etcd::from_gateway));
+        }
+        Ok(text)
+    }
+
+    fn part(&mut self, sender: Sender, input: &mut Reader<'_>) -> Decoded {
         let side = &mut self.sides[sender as usize];
         let (data, is_last) = match side.expected {
             Expected::Head => return self.head(sender, input),
@@ -59,6 +72,9 @@ impl Session {
             inflate(body).inspect(|_| body.clear()).unwrap_or_default()
         });
         let body = inflated.as_deref().unwrap_or(data);
+        if let Some(Frame::Request { call: Call::Http { body: all, .. }, .. }) = &mut side.frame {
+            all.extend(str::from_utf8(body).ok().filter(|_| all.len() < MAX_MESSAGE));
+        }
         let gateway = self.is_etcd.then(|| etcd::json(body)).flatten();
         Ok(gateway.unwrap_or_else(|| match str::from_utf8(body) {
             Ok(text) => text.trim().to_owned(),
@@ -75,7 +91,7 @@ impl Session {
             start.split(' ').filter(|it| !it.starts_with("HTTP/1.")).map(str::to_owned).collect();
         let has_body =
             |status: &String| !status.starts_with('1') && !["204", "304"].contains(&&**status);
-        let mut side = Side::default();
+        let (mut side, mut operation) = (Side::default(), None);
         if sender == Sender::Server {
             side.expected = Expected::Anything;
         }
@@ -90,6 +106,9 @@ impl Session {
                 // DynamoDB's operation, and the conditions of object stores.
                 ("x-amz-target" | "if-match" | "if-none-match", value) => {
                     words.push(format!("({name}: {value})"));
+                    if name.eq_ignore_ascii_case("x-amz-target") {
+                        operation = value.rsplit('.').next().map(str::to_owned);
+                    }
                 }
                 _ => {}
             }
@@ -100,6 +119,19 @@ impl Session {
         } else if self.is_head || !words.first().is_some_and(has_body) {
             side = Side::default();
         }
+        side.frame = match (sender, &words[..]) {
+            (Sender::Client, [method, target, ..]) => {
+                let (method, target) = (operation.unwrap_or(method.clone()), target.clone());
+                Some(Frame::Request { channel: 0, call: Call::Http { method, target, body: String::new() } })
+            }
+            (Sender::Server, [code, ..]) => match code.parse::<u16>().unwrap_or_default() {
+                100..200 => None,
+                400..500 => Some(Status::Empty.reply(0)),
+                500.. => Some(Status::Failed.reply(0)),
+                _ => Some(Status::Done.reply(0)),
+            },
+            _ => None,
+        };
         self.sides[sender as usize] = side;
         Ok(words.join(" "))
     }

@@ -1,6 +1,7 @@
 //! Decodes gRPC: the frames of HTTP/2 (RFC 9113), and of its headers (RFC 7541) the method's name
 //! and the status.
 
+use super::frame::{Frame, Status};
 use super::{Decoded, Reader, Sender, Stuck, etcd, http, value};
 use httlib_huffman::DecoderSpeed;
 use std::collections::{BTreeMap, VecDeque};
@@ -36,14 +37,14 @@ pub(super) struct Session {
 }
 
 impl Session {
-    pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>) -> Decoded {
+    pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>, frames: &mut Vec<Frame>) -> Decoded {
         if let Some(rest) = input.0.strip_prefix(PREFACE) {
             input.0 = rest;
             return Ok(String::new());
         }
         let [a, b, c, kind, flags, stream @ ..] = input.array::<9>().ok_or(Stuck::Incomplete)?;
         let body = input.frame(u32::from_be_bytes([0, a, b, c]))?;
-        Ok(body.render(|body| self.frame(sender, (kind, flags, i32::from_be_bytes(stream)), body)))
+        Ok(body.render(|body| self.frame(sender, (kind, flags, i32::from_be_bytes(stream)), body, frames)))
     }
 
     fn frame(
@@ -51,6 +52,7 @@ impl Session {
         sender: Sender,
         (kind, flags, stream): (u8, u8, i32),
         mut body: Reader<'_>,
+        frames: &mut Vec<Frame>,
     ) -> Option<String> {
         if kind <= 1 && flags & PADDED != 0 {
             let padding = usize::from(body.byte()?);
@@ -58,7 +60,7 @@ impl Session {
         }
         match kind {
             0 => {
-                self.calls.get_mut(&stream).map_or(Some(String::new()), |it| it.data(sender, body))
+                self.calls.get_mut(&stream).map_or(Some(String::new()), |it| it.data((sender, stream as u64), body, frames))
             }
             1 | 9 => {
                 body.take(if flags & PRIORITY == 0 { 0 } else { 5 })?;
@@ -66,7 +68,7 @@ impl Session {
                 if flags & END_HEADERS == 0 {
                     Some(String::new())
                 } else {
-                    self.headers(sender, stream)
+                    self.headers(sender, stream, frames)
                 }
             }
             3 => {
@@ -78,7 +80,7 @@ impl Session {
         }
     }
 
-    fn headers(&mut self, sender: Sender, stream: i32) -> Option<String> {
+    fn headers(&mut self, sender: Sender, stream: i32, frames: &mut Vec<Frame>) -> Option<String> {
         let block = std::mem::take(&mut self.blocks[sender as usize]);
         let headers = header_block(Reader(&block), &mut self.tables[sender as usize])?;
         if let Some(path) = headers.get(":path") {
@@ -88,6 +90,7 @@ impl Session {
         let ended = headers.get("grpc-status").map(|status| (status, self.calls.remove(&stream)));
         Some(match ended {
             Some((status, call)) if status != "0" => {
+                frames.push(Status::Failed.reply(stream as u64));
                 let message = headers.get("grpc-message").map_or("", String::as_str);
                 let method = call.unwrap_or_default().method;
                 format!("{method} (error {status}) {}", message.replace("%20", " "))
@@ -98,7 +101,7 @@ impl Session {
 }
 
 impl Call {
-    fn data(&mut self, sender: Sender, body: Reader<'_>) -> Option<String> {
+    fn data(&mut self, (sender, stream): (Sender, u64), body: Reader<'_>, frames: &mut Vec<Frame>) -> Option<String> {
         let (buffer, mut parts) = (&mut self.buffers[sender as usize], Vec::new());
         buffer.extend_from_slice(body.0);
         while let Some(&[is_compressed, ref length @ ..]) = buffer.first_chunk::<5>()
@@ -109,6 +112,10 @@ impl Call {
             if is_compressed == 1 {
                 message = http::inflate(&message)?;
             }
+            frames.push(match sender {
+                Sender::Client => etcd::command(&self.method, &message).request(stream),
+                Sender::Server => etcd::status(&self.method, &message).reply(stream),
+            });
             let fields = Reader(&message).render(|it| etcd::protobuf(&self.method, sender, it));
             parts.push(format!("{} {fields}", self.method));
         }

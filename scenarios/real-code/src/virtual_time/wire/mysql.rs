@@ -1,11 +1,19 @@
 //! Decodes the client/server protocol of MySQL and MariaDB
 //! (<https://mariadb.com/kb/en/clientserver-protocol/>).
 
+use super::frame::{self, Call, Command, Dialect, Effect, Frame, Status};
 use super::{Decoded, Reader, Sender, Stuck, value};
 use std::collections::{BTreeMap, VecDeque};
 
 /// The capability with which a client adds attributes to each statement.
 const QUERY_ATTRIBUTES: u64 = 1 << 27;
+
+/// The capability with which no packet separates the columns of a result from its rows.
+const DEPRECATE_EOF: u64 = 1 << 24;
+
+/// Flags of the server's status.
+const IN_TRANSACTION: u64 = 1;
+const MORE_RESULTS: u64 = 8;
 
 /// The id by which a MariaDB client executes a statement without waiting for its real id.
 const LAST_PREPARED: u64 = 0xffff_ffff;
@@ -40,6 +48,14 @@ pub(super) struct Session {
     answer: Answer,
     /// The number of column definitions that are still to come, if rows follow them.
     columns_left: Option<u64>,
+    omits_separator: bool,
+    /// Whether the rows of the current result have begun, and whether one has more than a zero.
+    is_in_rows: bool,
+    has_result: bool,
+    /// The numbers of the commands that have been sent, and that the server has begun to answer.
+    sent: u64,
+    answered: u64,
+    is_in_transaction: bool,
 }
 
 pub(super) fn is_greeting(bytes: &[u8]) -> bool {
@@ -48,60 +64,79 @@ pub(super) fn is_greeting(bytes: &[u8]) -> bool {
 }
 
 impl Session {
-    pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>) -> Decoded {
+    pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>, frames: &mut Vec<Frame>) -> Decoded {
         let header = input.little(4).ok_or(Stuck::Incomplete)?;
         let frame = input.frame(header & 0xff_ffff)?;
         let is_zero = matches!((sender, header >> 24), (Sender::Server, 0));
         let is_greeting = is_zero && !std::mem::replace(&mut self.is_greeted, true);
         let has_wrapped = std::mem::replace(&mut self.has_wrapped, is_zero && !is_greeting);
         Ok(frame.render(|mut body| match (sender, header >> 24) {
-            (Sender::Client, 0) => self.command(body),
+            (Sender::Client, 0) => self.command(body, frames),
             (Sender::Client, 1) => {
-                self.has_attributes = body.little(4)? & QUERY_ATTRIBUTES != 0;
+                let capabilities = body.little(4)?;
+                self.has_attributes = capabilities & QUERY_ATTRIBUTES != 0;
+                self.omits_separator = capabilities & DEPRECATE_EOF != 0;
+                frames.push(Command::new("login", Effect::Chatter).notice());
                 Some("login".to_owned())
             }
             (Sender::Client, _) => Some(String::new()),
             (Sender::Server, 0) if is_greeting => Some("greeting".to_owned()),
-            (Sender::Server, 1) if !has_wrapped => self.first_packet(body),
-            (Sender::Server, _) => self.later_packet(body),
+            (Sender::Server, 1) if !has_wrapped => self.first_packet(body, frames),
+            (Sender::Server, _) => self.later_packet(body, frames),
         }))
     }
 
-    fn command(&mut self, mut body: Reader<'_>) -> Option<String> {
-        let command = body.byte()?;
+    fn command(&mut self, mut body: Reader<'_>, frames: &mut Vec<Frame>) -> Option<String> {
+        let (command, mut executed) = (body.byte()?, None);
         // These have no answer.
-        if !matches!(command, 0x01 | 0x18 | 0x19) {
-            self.awaited.push_back(Answer::Text);
+        let is_answered = !matches!(command, 0x01 | 0x18 | 0x19);
+        self.awaited.extend(is_answered.then_some(Answer::Text));
+        let text = self.describe(command, body, &mut executed);
+        if is_answered {
+            self.sent += 1;
+            let call = Call::Sql(Dialect::MySql, Vec::from_iter(executed));
+            frames.push(Frame::Request { channel: self.sent, call });
         }
+        text
+    }
+
+    fn describe(&mut self, command: u8, body: Reader<'_>, executed: &mut Option<frame::Statement>) -> Option<String> {
         Some(match command {
             0x01 => "quit".to_owned(),
             0x02 => format!("USE {}", value(body.0)),
-            0x03 => value(body.0.strip_prefix(b"\0\x01").unwrap_or(body.0)),
+            0x03 => {
+                let text = value(body.0.strip_prefix(b"\0\x01").unwrap_or(body.0));
+                executed.insert(frame::Statement { text, parameters: Vec::new() }).text.clone()
+            }
             0x0e => "ping".to_owned(),
             0x16 => {
                 *self.awaited.back_mut()? = Answer::Prepared(value(body.0));
                 format!("prepare {}", value(body.0))
             }
-            0x17 => self.execute(body)?,
+            0x17 => match executed.insert(self.execute(body)?) {
+                it if it.parameters.is_empty() => it.text.clone(),
+                it => format!("{}; ({})", it.text, it.parameters.join(", ")),
+            },
             0x1f => "reset connection".to_owned(),
             _ => String::new(),
         })
     }
 
-    fn execute(&mut self, mut body: Reader<'_>) -> Option<String> {
+    fn execute(&mut self, mut body: Reader<'_>) -> Option<frame::Statement> {
+        let with = |text: &String, parameters| Some(frame::Statement { text: text.clone(), parameters });
         let (id, _flags_and_repetitions) = (body.little(4)?, body.take(5)?);
         *self.awaited.back_mut()? = Answer::Binary(id);
         if id == LAST_PREPARED
             && let Some(Answer::Prepared(text)) = self.awaited.iter().nth_back(1)
         {
             // The number of its parameters is not known yet.
-            return Some(text.clone());
+            return with(text, Vec::new());
         }
         let id = if id == LAST_PREPARED { self.last_prepared } else { id };
         let statement = self.statements.get_mut(&id)?;
         let count = statement.parameters.len();
         if count == 0 {
-            return Some(statement.text.clone());
+            return with(&statement.text, Vec::new());
         }
         let total = if self.has_attributes { integer(&mut body)? as usize } else { count };
         let nulls = body.take(total.div_ceil(8))?;
@@ -113,26 +148,48 @@ impl Session {
             let kinds: Vec<u8> = (0..total).map(kind).collect::<Option<_>>()?;
             statement.parameters = kinds.get(..count)?.to_vec();
         }
-        let values = binary_values(body, &statement.parameters, (nulls, 0))?;
-        Some(format!("{}; {values}", statement.text))
+        with(&statement.text, binary_values(body, &statement.parameters, (nulls, 0))?)
     }
 
-    fn first_packet(&mut self, mut body: Reader<'_>) -> Option<String> {
+    /// The end of a result, with the server's status if its packet has that.
+    fn end(&mut self, status: Status, flags: Option<u64>) -> Option<Frame> {
+        self.is_in_transaction = flags.map_or(self.is_in_transaction, |it| it & IN_TRANSACTION != 0);
+        let Self { answered: channel, is_in_transaction, .. } = *self;
+        let is_last = flags.is_none_or(|it| it & MORE_RESULTS == 0);
+        is_last.then_some(Frame::Reply { channel, status, is_in_transaction })
+    }
+
+    fn row(&mut self, values: &[String]) -> String {
+        self.has_result |= values != ["0"];
+        format!("row ({})", values.join(", "))
+    }
+
+    fn first_packet(&mut self, mut body: Reader<'_>, frames: &mut Vec<Frame>) -> Option<String> {
+        self.answered += u64::from(!self.awaited.is_empty());
+        (self.is_in_rows, self.has_result) = (self.omits_separator, false);
         (self.answer, self.columns_left) = (self.awaited.pop_front().unwrap_or_default(), None);
         if let Answer::Binary(id @ LAST_PREPARED) = &mut self.answer {
             *id = self.last_prepared;
         }
         match (body.0.first()?, &self.answer) {
-            (0xff, _) => error(body),
+            (0xff, _) => {
+                frames.extend(self.end(Status::Failed, None));
+                error(body)
+            }
             (0, Answer::Prepared(text)) => {
                 let (id, _columns) = (body.little(5)? >> 8, body.take(2)?);
                 let parameters = vec![0; body.little(2)? as usize];
                 let statement = Statement { text: text.clone(), parameters, columns: Vec::new() };
                 self.statements.insert(id, statement);
                 self.last_prepared = id;
+                frames.extend(self.end(Status::Done, None));
                 Some("prepared".to_owned())
             }
-            (0, _) => Some(format!("OK, rows affected: {}", integer(&mut Reader(&body.0[1..]))?)),
+            (0, _) => {
+                let rows = integer(&mut Reader(&body.0[1..]))?;
+                frames.extend(self.end(Status::done_if(rows > 0), status_flags(body)));
+                Some(format!("OK, rows affected: {rows}"))
+            }
             (_, answer) => {
                 let count = integer(&mut body)?;
                 // MariaDB can omit the definitions that it has sent before.
@@ -146,9 +203,19 @@ impl Session {
         }
     }
 
-    fn later_packet(&mut self, mut body: Reader<'_>) -> Option<String> {
+    fn later_packet(&mut self, mut body: Reader<'_>, frames: &mut Vec<Frame>) -> Option<String> {
         match (body.0.first()?, &mut self.columns_left, &self.answer) {
-            (0xff, ..) => return error(body),
+            (0xff, ..) => {
+                frames.extend(self.end(Status::Failed, None));
+                return error(body);
+            }
+            (0xfe, Some(0), _) if std::mem::replace(&mut self.is_in_rows, true) => {
+                frames.extend(self.end(Status::done_if(self.has_result), status_flags(body)));
+            }
+            // The answer to one of several statements in a command.
+            (0, None, Answer::Text) if self.answered > 0 => {
+                frames.extend(self.end(Status::Done, status_flags(body)));
+            }
             (0xfe, ..) | (_, None, _) => {}
             (_, Some(left @ 1..), answer) => {
                 *left -= 1;
@@ -161,7 +228,8 @@ impl Session {
             (_, _, Answer::Binary(id)) => {
                 let columns = &self.statements.get(id)?.columns;
                 let (_header, nulls) = (body.byte()?, body.take((columns.len() + 2).div_ceil(8))?);
-                return Some(format!("row {}", binary_values(body, columns, (nulls, 2))?));
+                let values = binary_values(body, columns, (nulls, 2))?;
+                return Some(self.row(&values));
             }
             _ => {
                 let mut values = Vec::new();
@@ -171,11 +239,17 @@ impl Session {
                         _ => value(bytes(&mut body)?),
                     });
                 }
-                return Some(format!("row ({})", values.join(", ")));
+                return Some(self.row(&values));
             }
         }
         Some(String::new())
     }
+}
+
+/// The status in an OK packet. An EOF packet has its two bytes of warnings in place of the two integers.
+fn status_flags(mut body: Reader<'_>) -> Option<u64> {
+    let (_header, _rows, _last_id) = (body.byte()?, integer(&mut body)?, integer(&mut body)?);
+    body.little(2)
 }
 
 fn error(mut body: Reader<'_>) -> Option<String> {
@@ -204,7 +278,7 @@ fn binary_values(
     mut body: Reader<'_>,
     kinds: &[u8],
     (nulls, skipped): (&[u8], usize),
-) -> Option<String> {
+) -> Option<Vec<String>> {
     let render = |(bit, kind): (usize, &u8)| {
         Some(match kind {
             _ if nulls.get(bit / 8)? >> (bit % 8) & 1 == 1 => "NULL".to_owned(),
@@ -224,6 +298,5 @@ fn binary_values(
             _ => value(bytes(&mut body)?),
         })
     };
-    let values: Vec<String> = (skipped..).zip(kinds).map(render).collect::<Option<_>>()?;
-    Some(format!("({})", values.join(", ")))
+    (skipped..).zip(kinds).map(render).collect()
 }

@@ -3,6 +3,7 @@
 //!
 //! Statements, parameters, rows and errors are shown. Bookkeeping messages are omitted.
 
+use super::frame::{self, Call, Command, Dialect, Effect, Frame, Status};
 use super::{Decoded, Reader, Sender, Stuck, timestamp, value};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -31,6 +32,13 @@ pub(super) struct Session {
     current: (String, Vec<i16>),
     /// True if the server's next message is a single byte.
     awaits_encryption: bool,
+    /// The statement that was bound last, and those that have been executed since the last `Sync`.
+    bound: Option<frame::Statement>,
+    batch: Vec<frame::Statement>,
+    /// Once the current result has rows, whether one is anything but a single `false`.
+    has_true_row: Option<bool>,
+    /// That of the batch that the server is answering.
+    status: Option<Status>,
 }
 
 /// True for the first message of a connection, which has no type byte.
@@ -41,20 +49,22 @@ pub(super) fn is_startup(bytes: &[u8]) -> bool {
 }
 
 impl Session {
-    pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>) -> Decoded {
+    pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>, frames: &mut Vec<Frame>) -> Decoded {
         if sender == Sender::Server && std::mem::take(&mut self.awaits_encryption) {
+            frames.push(Status::Done.reply(0));
             return Ok(if input.byte() == Some(b'N') { "no encryption" } else { "" }.to_owned());
         }
         let kind = if input.0.starts_with(b"\0") { None } else { input.byte() };
         let length = input.int32().ok_or(Stuck::Incomplete)?;
         Ok(input.frame(i64::from(length) - 4)?.render(|body| match (sender, kind) {
-            (_, None) => self.startup(body),
-            (Sender::Client, Some(kind)) => self.request(kind, body),
-            (Sender::Server, Some(kind)) => self.response(kind, body),
+            (_, None) => self.startup(body, frames),
+            (Sender::Client, Some(kind)) => self.request(kind, body, frames),
+            (Sender::Server, Some(kind)) => self.response(kind, body, frames),
         }))
     }
 
-    fn startup(&mut self, mut body: Reader<'_>) -> Option<String> {
+    fn startup(&mut self, mut body: Reader<'_>, frames: &mut Vec<Frame>) -> Option<String> {
+        frames.push(Command::new("startup", Effect::Chatter).request(0));
         Some(match (body.int16()?, body.int16()?) {
             (3, _) => format!("startup {}", String::from_utf8_lossy(body.0)),
             (_, 5678) => "cancel request".to_owned(),
@@ -65,10 +75,23 @@ impl Session {
         })
     }
 
-    fn request(&mut self, kind: u8, mut body: Reader<'_>) -> Option<String> {
+    fn request(&mut self, kind: u8, mut body: Reader<'_>, frames: &mut Vec<Frame>) -> Option<String> {
         let just_parsed = self.just_parsed.take();
         Some(match kind {
-            b'Q' => body.string()?,
+            b'Q' => {
+                let text = body.string()?;
+                self.batch.push(frame::Statement { text: text.clone(), parameters: Vec::new() });
+                frames.push(self.end_batch());
+                text
+            }
+            b'E' => {
+                self.batch.extend(self.bound.take());
+                String::new()
+            }
+            b'S' => {
+                frames.push(self.end_batch());
+                String::new()
+            }
             b'P' => {
                 let (name, text) = (body.string()?, body.string()?);
                 let parameters = list(&mut body, Reader::int32)?;
@@ -81,7 +104,9 @@ impl Session {
                 let (_portal, name) = (body.string()?, body.string()?);
                 let statement = self.statements.entry(name.clone()).or_default();
                 let formats = list(&mut body, Reader::int16)?;
-                let values = values(&mut body, &formats, &statement.parameters)?;
+                let parameters = values(&mut body, &formats, &statement.parameters)?;
+                let values = tuple(&parameters);
+                self.bound = Some(frame::Statement { text: statement.text.clone(), parameters });
                 let text = if just_parsed.as_ref() == Some(&name) { "" } else { &statement.text };
                 self.awaited.push_back((name, list(&mut body, Reader::int16)?));
                 let separator = if text.is_empty() || values.is_empty() { "" } else { "; " };
@@ -96,22 +121,47 @@ impl Session {
         })
     }
 
-    fn response(&mut self, kind: u8, mut body: Reader<'_>) -> Option<String> {
+    /// A batch that only prepares statements is empty.
+    fn end_batch(&mut self) -> Frame {
+        let call = Call::Sql(Dialect::Postgres, std::mem::take(&mut self.batch));
+        Frame::Request { channel: 0, call }
+    }
+
+    /// Notes the end of a statement. A batch has a result if one of its statements has.
+    fn complete(&mut self, tag: &str) {
+        let count = tag.rsplit(' ').next().and_then(|it| it.parse::<u64>().ok());
+        let is_false = self.has_true_row.take() == Some(false) && tag.starts_with("SELECT");
+        let status = count.map(|count| Status::done_if(count > 0 && !is_false));
+        self.status = self.status.into_iter().chain(status).min();
+    }
+
+    fn response(&mut self, kind: u8, mut body: Reader<'_>, frames: &mut Vec<Frame>) -> Option<String> {
         match kind {
             b'2' | b't' => self.current = self.awaited.pop_front().unwrap_or_default(),
-            b'Z' => self.current = Default::default(),
+            b'Z' => {
+                self.current = Default::default();
+                let status = self.status.take().unwrap_or(Status::Done);
+                frames.push(Frame::Reply { channel: 0, status, is_in_transaction: body.0 != b"I" });
+            }
+            b'C' => self.complete(&{ body }.string()?),
             // The server skips the messages that follow an error.
-            b'E' => self.awaited.clear(),
+            b'E' => (self.awaited, self.status) = (VecDeque::new(), Some(Status::Failed)),
             _ => {}
         }
         let statement = self.statements.entry(self.current.0.clone()).or_default();
         Some(match kind {
             b'C' => body.string()?,
             b'R' => "authentication".to_owned(),
-            b'D' => format!("row {}", values(&mut body, &self.current.1, &statement.columns)?),
+            b'D' => {
+                let row = values(&mut body, &self.current.1, &statement.columns)?;
+                *self.has_true_row.get_or_insert(false) |= row != ["f"];
+                format!("row {}", tuple(&row))
+            }
             b'A' => {
                 let _process = body.int32()?;
-                format!("notification {} {}", body.string()?, body.string()?)
+                let channel = body.string()?;
+                frames.push(Command::new("notification", Effect::Read).on(&channel).notice());
+                format!("notification {channel} {}", body.string()?)
             }
             b'E' | b'N' => {
                 let fields = body.0.split(|byte| *byte == 0).filter_map(<[u8]>::split_first);
@@ -143,15 +193,18 @@ fn list<'a, T>(
 }
 
 /// Reads a counted list of values. A single format code applies to all of them; 1 means binary.
-fn values(body: &mut Reader<'_>, formats: &[i16], types: &[i32]) -> Option<String> {
+fn values(body: &mut Reader<'_>, formats: &[i16], types: &[i32]) -> Option<Vec<String>> {
     let mut index = 0;
-    let values = list(body, |body| {
+    list(body, |body| {
         let is_binary = formats.get(index).or(formats.first()) == Some(&1);
         let kind = types.get(index).copied().unwrap_or(0);
         index += 1;
         field(body, is_binary.then_some(kind))
-    })?;
-    Some(if values.is_empty() { String::new() } else { format!("({})", values.join(", ")) })
+    })
+}
+
+fn tuple(values: &[String]) -> String {
+    if values.is_empty() { String::new() } else { format!("({})", values.join(", ")) }
 }
 
 /// Reads a value with its length. One that is not text has the id of its type.

@@ -1,7 +1,8 @@
 //! Decodes RESP2 and RESP3 (<https://redis.io/docs/latest/develop/reference/protocol-spec/>).
 
+use super::frame::{Call, Command, Effect, Frame, Status};
 use super::{Decoded, Reader, Sender, Stuck};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 /// The quotation marks around a script. Lua uses all the ASCII ones.
 pub(super) const OPEN_SCRIPT: char = '\u{201c}';
@@ -12,25 +13,100 @@ const MAX_DEPTH: usize = 8;
 
 /// The scripts that clients have sent, by their hashes.
 #[derive(Clone, Debug, Default)]
-pub(in super::super) struct Scripts(BTreeMap<String, String>);
+pub(crate) struct Scripts(BTreeMap<String, String>);
 
-pub(super) fn next(sender: Sender, input: &mut Reader<'_>, scripts: &mut Scripts) -> Decoded {
-    if sender == Sender::Server || !input.0.starts_with(b"*") {
-        return value(input, 0);
+#[derive(Clone, Debug, Default)]
+pub(super) struct Session {
+    /// For each open request, whether it leaves the connection in a transaction.
+    awaited: VecDeque<bool>,
+    is_in_transaction: bool,
+    has_subscribed: bool,
+}
+
+impl Session {
+    pub(super) fn next(
+        &mut self,
+        sender: Sender,
+        input: &mut Reader<'_>,
+        scripts: &mut Scripts,
+        frames: &mut Vec<Frame>,
+    ) -> Decoded {
+        if sender == Sender::Server {
+            let (start, text) = (*input, value(input, 0)?);
+            frames.push(self.reply(start));
+            return Ok(text);
+        }
+        let mut words = match input.0.starts_with(b"*") {
+            true => {
+                let count: usize = input.line()?[1..].parse().map_err(|_| Stuck::Malformed)?;
+                (0..count).map(|_| value(input, 1)).collect::<Result<Vec<_>, _>>()?
+            }
+            false => input.line()?.split(' ').map(str::to_owned).collect(),
+        };
+        let command = words.first().map(|it| it.to_ascii_uppercase()).unwrap_or_default();
+        let is_load = command == "SCRIPT" && words.get(1).is_some_and(|it| it.eq_ignore_ascii_case("LOAD"));
+        let (mut sent, mut source) = (words.clone(), None);
+        if words.len() > 2 && (command == "EVAL" || is_load) {
+            let place = 1 + usize::from(is_load);
+            let script = &mut words[place];
+            // The hash identifies the script, whether or not the client sends its source.
+            sent[place] = sha1_smol::Sha1::from(&*script).digest().to_string();
+            *script = format!("{OPEN_SCRIPT}{}{CLOSE_SCRIPT}", script.trim());
+            scripts.0.insert(sent[place].clone(), script.clone());
+            source = Some(script.clone());
+        } else if command == "EVALSHA" {
+            source = words.get(1).and_then(|hash| scripts.0.get(hash)).cloned();
+            words.extend(source.clone());
+        }
+        frames.push(self.request(&command, Call::Redis(sent, source)));
+        Ok(words.join(" "))
     }
-    let count: usize = input.line()?[1..].parse().map_err(|_| Stuck::Malformed)?;
-    let mut words = (0..count).map(|_| value(input, 1)).collect::<Result<Vec<_>, _>>()?;
-    let is = |place: usize, name| words.get(place).is_some_and(|it| it.eq_ignore_ascii_case(name));
-    if count > 2 && (is(0, "EVAL") || is(0, "SCRIPT") && is(1, "LOAD")) {
-        let place = if is(0, "EVAL") { 1 } else { 2 };
-        let script = &mut words[place];
-        let hash = sha1_smol::Sha1::from(&*script).digest().to_string();
-        *script = format!("{OPEN_SCRIPT}{}{CLOSE_SCRIPT}", script.trim());
-        scripts.0.insert(hash, script.clone());
-    } else if is(0, "EVALSHA") {
-        words.extend(words.get(1).and_then(|hash| scripts.0.get(hash)).cloned());
+
+    fn request(&mut self, command: &str, call: Call) -> Frame {
+        // The confirmations of a subscription arrive like its messages.
+        if command.ends_with("SUBSCRIBE") {
+            self.has_subscribed = true;
+            return Frame::Notice(call);
+        }
+        match command {
+            "MULTI" => self.is_in_transaction = true,
+            "EXEC" | "DISCARD" => self.is_in_transaction = false,
+            _ => {}
+        }
+        self.awaited.push_back(self.is_in_transaction);
+        Frame::Request { channel: 0, call }
     }
-    Ok(words.join(" "))
+
+    fn reply(&mut self, reply: Reader<'_>) -> Frame {
+        let mut items = reply;
+        let kind = items.byte();
+        if kind == Some(b'>') || kind == Some(b'*') && self.has_subscribed {
+            let _count = items.line();
+            let [name, channel] = [(); 2].map(|()| value(&mut items, 1).unwrap_or_default());
+            if name.ends_with("message") {
+                return Command::new("message", Effect::Read).on(channel).notice();
+            } else if kind == Some(b'>') || name.ends_with("subscribe") {
+                return Command::new(&name, Effect::Chatter).notice();
+            }
+        }
+        let status = match kind {
+            Some(b'-' | b'!') => Status::Failed,
+            _ => Status::done_if(!is_empty(&mut { reply })),
+        };
+        let is_in_transaction = self.awaited.pop_front().unwrap_or_default();
+        Frame::Reply { channel: 0, status, is_in_transaction }
+    }
+}
+
+/// Whether a valid value is nil, zero, false, or a list of those.
+fn is_empty(input: &mut Reader<'_>) -> bool {
+    match (input.byte(), input.until(b"\r\n").unwrap_or_default()) {
+        (Some(b'_'), _) | (Some(b'$' | b'*'), b"-1") | (Some(b':'), b"0") | (Some(b'#'), b"f") => true,
+        (Some(b'*' | b'~' | b'%'), count) => {
+            (0..super::value(count).parse().unwrap_or(0_u32)).all(|_| is_empty(input))
+        }
+        _ => false,
+    }
 }
 
 /// Consumes and renders one value.

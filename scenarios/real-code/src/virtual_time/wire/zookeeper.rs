@@ -1,7 +1,9 @@
 //! Decodes ZooKeeper's client protocol, whose records are defined in its `zookeeper.jute`.
 
+use super::frame::{Command, Effect, Frame, Status};
 use super::{Decoded, Reader, Sender, Stuck, value};
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 /// The transaction ids of a notification and of a heartbeat.
 const NOTIFICATION: i32 = -1;
@@ -22,10 +24,11 @@ pub(super) fn is_connect(bytes: &[u8]) -> bool {
 }
 
 impl Session {
-    pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>) -> Decoded {
+    pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>, frames: &mut Vec<Frame>) -> Decoded {
         let length = input.int32().ok_or(Stuck::Incomplete)?;
         let body = input.frame(length)?;
         let is_connected = std::mem::replace(&mut self.is_connected[sender as usize], true);
+        frames.extend(frame(sender, is_connected, body));
         Ok(body.render(|mut body| match (is_connected, sender) {
             (false, _) => handshake(sender, body),
             (true, Sender::Client) => {
@@ -58,6 +61,44 @@ impl Session {
             _ => "OK".to_owned(),
         })
     }
+}
+
+fn frame(sender: Sender, is_connected: bool, mut body: Reader<'_>) -> Option<Frame> {
+    let id = body.int32()?;
+    let channel = u64::from(id.cast_unsigned());
+    Some(match (sender, is_connected) {
+        (Sender::Client, false) => {
+            let (_last_transaction, timeout) = (body.int64()?, body.int32()?);
+            let lease = u64::try_from(timeout).ok().map(Duration::from_millis);
+            Command { lease, ..Command::new("connect", Effect::Read) }.request(channel)
+        }
+        (Sender::Client, true) => command(body.int32()?, body).request(channel),
+        (Sender::Server, false) => Status::Done.reply(channel),
+        (Sender::Server, true) if id == NOTIFICATION => Command::new("watch event", Effect::Read).notice(),
+        (Sender::Server, true) => {
+            let (_last_transaction, error) = (body.int64()?, body.int32()?);
+            if error == 0 { Status::Done } else { Status::Failed }.reply(channel)
+        }
+    })
+}
+
+fn command(operation: i32, mut body: Reader<'_>) -> Command {
+    let (verb, effect, suffix) = match operation {
+        1 | 15 | 19 | 21 => ("create", Effect::Change, ""),
+        2 => ("delete", Effect::Change, ""),
+        5 => ("setData", Effect::Change, ""),
+        3 => ("exists", Effect::Read, ""),
+        4 => ("getData", Effect::Read, ""),
+        8 | 12 => ("getChildren", Effect::Read, "*"),
+        14 => {
+            let _first_header = body.take(9);
+            ("multi", Effect::Change, "")
+        }
+        -11 => return Command::new("close", Effect::Change),
+        _ => return Command::new("ping", Effect::Chatter),
+    };
+    let path = text(&mut body).unwrap_or_default() + suffix;
+    Command { is_claim: verb == "create", ..Command::new(verb, effect).on(path) }
 }
 
 fn handshake(sender: Sender, mut body: Reader<'_>) -> Option<String> {

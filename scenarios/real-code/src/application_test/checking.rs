@@ -1,0 +1,6 @@
+//! Decides what a check or an assertion has shown.
+
+pub(super) mod assertions;
+pub(super) mod catalogue;
+mod exception;
+pub(super) mod outcome;

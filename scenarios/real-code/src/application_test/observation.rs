@@ -1,0 +1,25 @@
+//! Turns the bytes of a run into operations, and operations into the steps of a program.
+
+mod durations;
+mod fields;
+mod focus;
+mod locks;
+mod message;
+mod operation;
+mod recorder;
+mod redis;
+mod request;
+#[cfg(test)]
+pub(super) mod script;
+mod sql;
+#[cfg(test)]
+mod tests;
+mod vocabulary;
+
+pub(super) use crate::virtual_time::wire::frame::{Effect, Status};
+pub(super) use focus::Focus;
+pub(super) use locks::{Anomaly, anomalies};
+pub(super) use message::{Message, Party, Route, request_label};
+pub(super) use operation::Operation;
+pub(super) use recorder::{Recorder, Stamp};
+pub(super) use vocabulary::{Step, Vocabulary};

@@ -1,0 +1,92 @@
+//! What a request asks for, in the same terms for every protocol.
+
+use super::{fields, redis, sql};
+use crate::virtual_time::wire::frame::{Call, Effect};
+use std::time::Duration;
+
+const UNDECODED: &str = "(undecoded)";
+
+/// A table, key, path or queue. A name that ends with `*` stands for all that begin that way.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Access {
+    pub(crate) name: String,
+    pub(crate) is_write: bool,
+}
+
+/// What an empty reply says about a change.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum EmptyReply {
+    /// The request runs a program, which may have taken another path.
+    Unknown,
+    Changed,
+    Unchanged,
+}
+
+/// A use of a lock that belongs to a session.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum SessionLock {
+    Acquire(String),
+    Release(String),
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Request {
+    pub(crate) verb: String,
+    /// The statement without its values, or the hash of the script. It is empty if the verb says it all.
+    pub(crate) program: String,
+    pub(crate) effect: Effect,
+    pub(crate) accesses: Vec<Access>,
+    /// Whether those are tables, whose names never contain data.
+    pub(crate) is_on_tables: bool,
+    pub(crate) values: Vec<String>,
+    /// The leases and timeouts that it sets or checks.
+    pub(crate) leases: Vec<Duration>,
+    pub(crate) empty_reply: EmptyReply,
+    /// Whether it succeeds only if no other client has been faster, as at a lock or a queue.
+    pub(crate) is_claim: bool,
+    /// Whether it adds something each time that it is sent.
+    pub(crate) is_cumulative: bool,
+    pub(crate) is_commit: bool,
+    pub(crate) changes_schema: bool,
+    pub(crate) lock: Option<SessionLock>,
+}
+
+impl Request {
+    pub(super) fn new(verb: &str, effect: Effect) -> Self {
+        Self {
+            verb: verb.to_owned(),
+            program: String::new(),
+            effect,
+            accesses: Vec::new(),
+            is_on_tables: false,
+            values: Vec::new(),
+            leases: Vec::new(),
+            empty_reply: EmptyReply::Changed,
+            is_claim: false,
+            is_cumulative: false,
+            is_commit: false,
+            changes_schema: false,
+            lock: None,
+        }
+    }
+
+    /// `now` is the time since 1970, with which deadlines are compared.
+    pub(super) fn of(call: Call, now: Duration, prepared: &mut sql::Prepared) -> Self {
+        match call {
+            Call::Sql(dialect, statements) => sql::request(dialect, &statements, now, prepared),
+            Call::Redis(words, script) => redis::request(&words, script.as_deref(), now),
+            Call::Http { method, target, body } => fields::http(&method, &target, &body, now),
+            Call::Command(command) => fields::command(command, now),
+            Call::Opaque(values) => Self { values, ..Self::new(UNDECODED, Effect::Change) },
+        }
+    }
+
+    pub(crate) fn is_undecoded(&self) -> bool {
+        self.verb == UNDECODED
+    }
+
+    /// Adds something that it reads, or writes if it is a change.
+    pub(super) fn add_resource(&mut self, name: String) {
+        self.accesses.push(Access { name, is_write: self.effect == Effect::Change });
+    }
+}

@@ -1,0 +1,26 @@
+//! Chooses the cases of a test from the operations of earlier runs.
+
+mod baseline;
+mod faults;
+mod long;
+mod points;
+mod races;
+mod rare;
+mod recovery;
+mod search;
+mod standard;
+mod survey;
+#[cfg(test)]
+mod tests;
+mod tier;
+mod waits;
+
+pub(super) use baseline::{baseline, diagnose, unsurveyed_work};
+pub(super) use faults::enumerated;
+pub(super) use long::longer_outage;
+pub(super) use rare::{RareWork, look_ahead};
+pub(super) use recovery::Recovery;
+pub(super) use search::Search;
+pub(super) use standard::Standard;
+pub(super) use survey::Survey;
+pub(super) use tier::Tier;

@@ -1,0 +1,186 @@
+//! Finds the *fault points* of a run: the first operation of each step that is worth a fault.
+//!
+//! Such a step changes something, or is the read that leads up to a change. Earlier reads are not
+//! points, because a fault after the last one leaves them all stale.
+
+use crate::application_test::observation::{Effect, Focus, Operation, Step, Vocabulary};
+use crate::application_test::running::LATE_LEAD;
+use locklab_protocols::time::Time;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// How many writes of a batch are points, if they are one step but have different keys.
+const BATCH_POINTS: usize = 6;
+
+/// How often a heartbeat occurs at least.
+const MIN_BEATS: usize = 3;
+
+/// What a step belongs to.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Phase {
+    Work,
+    /// It occurs only before the work, and has nothing to do with that.
+    StartUp,
+    /// It keeps writing the same thing, which neither the checks nor the work's claims depend on.
+    Heartbeat,
+}
+
+/// Identifies a point across runs.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct Key {
+    pub(super) step: Step,
+    /// For a read, the change that follows it on its connection.
+    next: Option<Step>,
+    /// For a change, its place in a batch.
+    occurrence: usize,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Point<'a> {
+    pub(super) key: Key,
+    pub(super) operation: &'a Operation,
+    pub(super) phase: Phase,
+}
+
+/// The operations of a run, with their steps.
+pub(super) struct Trace<'a> {
+    pub(super) operations: &'a [Operation],
+    pub(super) steps: Vec<Step>,
+    focus: &'a Focus,
+}
+
+impl<'a> Trace<'a> {
+    pub(super) fn new(operations: &'a [Operation], vocabulary: &Vocabulary, focus: &'a Focus) -> Self {
+        Self { operations, steps: operations.iter().map(|it| vocabulary.step(it)).collect(), focus }
+    }
+
+    pub(super) fn iter(&self) -> impl DoubleEndedIterator<Item = (&'a Operation, &Step)> {
+        self.operations.iter().zip(&self.steps)
+    }
+
+    /// The phase of each step that is not mere chatter.
+    pub(super) fn phases(&self) -> BTreeMap<&Step, Phase> {
+        let mut occurrences = BTreeMap::<_, Vec<_>>::new();
+        for (operation, step) in self.iter().filter(|it| it.0.effect != Effect::Chatter) {
+            occurrences.entry(step).or_default().push(operation);
+        }
+        let is_work = |it: &Operation| self.focus.covers(it) && !is_schema(it);
+        let begin = self.operations.iter().find(|it| is_work(it)).map_or(Time::ZERO, |it| it.at);
+        let later = resources(self.operations.iter().filter(|it| it.at >= begin));
+        let is_central = |it: &Operation| is_work(it) || it.is_visible() && it.request.is_claim;
+        let central = resources(self.operations.iter().filter(|it| is_central(it)));
+        let phase = |all: &[&Operation]| {
+            let mut by_worker = BTreeMap::<_, Vec<_>>::new();
+            all.iter().for_each(|it| by_worker.entry(it.route.worker).or_default().push(*it));
+            let (first, service) = (all[0], all[0].route.service);
+            let writes = |known: &BTreeSet<_>| first.writes().any(|name| known.contains(&(service, name)));
+            let recurs = by_worker.values().any(|own| own.len() > 1 && own[own.len() - 1].at >= begin);
+            let is_steady = |own: &Vec<&Operation>| own.iter().all(|it| it.writes().eq(own[0].writes()));
+            if first.at < begin && !recurs && (is_schema(first) || !is_central(first) && !writes(&later)) {
+                Phase::StartUp
+            } else if by_worker.values().all(is_steady)
+                && by_worker.values().any(|own| own.len() >= MIN_BEATS)
+                && !all.iter().any(|it| is_central(it))
+                && !writes(&central)
+            {
+                Phase::Heartbeat
+            } else {
+                Phase::Work
+            }
+        };
+        occurrences.into_iter().map(|(step, all)| (step, phase(&all))).collect()
+    }
+
+    /// The points after a time, in the order of each command's program.
+    pub(super) fn points(&self, after: Time) -> Vec<Point<'a>> {
+        let (phases, mut points) = (self.phases(), Points::default());
+        // The last read of each connection and of each worker, and the last change of each worker.
+        let (mut on_connection, mut of_worker) = (BTreeMap::new(), BTreeMap::new());
+        let mut changes = BTreeMap::<_, (&Operation, &Step, usize)>::new();
+        let is_target = |it: &Operation| !it.route.is_reliable && it.conclusion().is_some_and(|it| it.sent > after);
+        for (operation, step) in self.iter().filter(|it| it.0.effect != Effect::Chatter && is_target(it.0)) {
+            let (route, phase) = (operation.route, phases[step]);
+            if !operation.is_visible() {
+                if phase == Phase::StartUp {
+                    points.reads.push(Point { key: Key::of(step), operation, phase });
+                }
+                on_connection.insert(route.connection, (operation, step));
+                of_worker.insert(route.worker, (operation, step));
+                continue;
+            }
+            let mut occurrence = 0;
+            if phase != Phase::Heartbeat {
+                let own = on_connection.remove(&route.connection);
+                let (read, next) = (own.or(of_worker.remove(&route.worker)), own.map(|_| step.clone()));
+                if let Some((operation, step)) = read.filter(|_| phase == Phase::Work) {
+                    points.add(Point { key: Key { next, ..Key::of(step) }, operation, phase });
+                }
+                let previous = changes.get(&route.worker).filter(|(other, own, _)| *own == step && continues_batch(other, operation));
+                occurrence = previous.map_or(0, |it| (it.2 + 1).min(BATCH_POINTS - 1));
+                changes.insert(route.worker, (operation, step, occurrence));
+            }
+            points.add(Point { key: Key { occurrence, ..Key::of(step) }, operation, phase });
+        }
+        // A command that only reads has its last read as its step.
+        for (operation, step) in of_worker.into_values() {
+            if points.all.iter().all(|it| it.key.step.role != step.role) {
+                points.add(Point { key: Key::of(step), operation, phase: Phase::Work });
+            }
+        }
+        points.finish()
+    }
+}
+
+fn is_schema(operation: &Operation) -> bool {
+    [&operation.request].into_iter().chain(&operation.commits).any(|it| it.changes_schema)
+}
+
+fn resources<'a>(operations: impl Iterator<Item = &'a Operation>) -> BTreeSet<(usize, &'a str)> {
+    operations.flat_map(|own| own.accesses().map(|it| (own.route.service, &*it.name))).collect()
+}
+
+fn continues_batch(previous: &Operation, next: &Operation) -> bool {
+    next.at.since(previous.end()) <= LATE_LEAD && !previous.writes().eq(next.writes())
+}
+
+impl Key {
+    fn of(step: &Step) -> Self {
+        Self { step: step.clone(), next: None, occurrence: 0 }
+    }
+}
+
+#[derive(Default)]
+struct Points<'a> {
+    all: Vec<Point<'a>>,
+    seen: BTreeSet<Key>,
+    /// The reads of the start-up. They are points unless they lead up to the work.
+    reads: Vec<Point<'a>>,
+}
+
+impl<'a> Points<'a> {
+    fn add(&mut self, point: Point<'a>) {
+        if self.seen.insert(point.key.clone()) {
+            self.all.push(point);
+        }
+    }
+
+    fn finish(mut self) -> Vec<Point<'a>> {
+        let mut steps = BTreeSet::from_iter(self.all.iter().map(|it| it.key.step.clone()));
+        self.all.extend(self.reads.into_iter().filter(|it| steps.insert(it.key.step.clone())));
+        self.all.sort_by_key(|it| (it.key.step.role, it.operation.end()));
+        self.all
+    }
+}
+
+/// The first point in each uncommitted transaction, and all others. A crash anywhere in such a
+/// transaction leaves the same data.
+pub(super) fn distinct_crashes<'a, 'b>(points: &[&'b Point<'a>]) -> Vec<&'b Point<'a>> {
+    let mut open = BTreeSet::new();
+    points.iter().copied().filter(|it| !it.operation.is_uncommitted || open.insert(it.operation.transaction)).collect()
+}
+
+/// The last point of each transaction. An operation outside one is its own transaction.
+pub(super) fn transaction_ends<'a, 'b>(points: &[&'b Point<'a>]) -> Vec<&'b Point<'a>> {
+    let mut seen = BTreeSet::new();
+    let ends = points.iter().rev().filter(|it| it.operation.transaction.is_none_or(|id| seen.insert(id)));
+    Vec::from_iter(ends.copied()).into_iter().rev().collect()
+}

@@ -1,0 +1,148 @@
+//! Adds a further fault to a standard case, where its run has gone beyond all earlier ones.
+//!
+//! A run can be the first to reach a point, to reconnect, to depend on a worker's copy, or to have two
+//! holders of a lock.
+
+use super::faults::Target;
+use super::points::{Key, Trace, distinct_crashes};
+use super::races;
+use super::survey::Survey;
+use crate::application_test::description::application::Application;
+use crate::application_test::description::ticks::{SECOND, Ticks, duration};
+use crate::application_test::observation::{Anomaly, Step};
+use crate::application_test::running::{Case, Fault, History, MAX_FAULTS, QUICK_RESTART, Run};
+use crate::campaign::fault::{Action, Server};
+use locklab_protocols::time::Time;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// How many of the requests with which the workers reconnect get the same fault again.
+const RECONNECTION_POINTS: usize = 3;
+
+/// How long a restarted server hangs before it fails again. Most clients have reconnected by then.
+const HANG: Ticks = 3 * SECOND;
+
+pub(crate) struct Recovery {
+    /// The points that some run has reached.
+    known: BTreeSet<Key>,
+    /// The requests that a worker and all its copies keep sending without faults, each with its longest interval.
+    regular: BTreeMap<(usize, Step), Duration>,
+    /// The faults that a copy has been given: their number in their case, their kind, whether they wait
+    /// for the clock, and the request that had stopped.
+    passed_on: BTreeSet<(usize, &'static str, bool, Step)>,
+    has_raced_holders: bool,
+}
+
+/// The further cases of a run.
+#[derive(Default)]
+pub(crate) struct Sequels {
+    /// Those that are few, however large the application is.
+    pub(crate) essential: Vec<Case>,
+    /// Those at new points.
+    pub(crate) at_points: Vec<Case>,
+}
+
+fn request_times(trace: &Trace<'_>) -> BTreeMap<(usize, Step), Vec<Time>> {
+    let mut times = BTreeMap::<_, Vec<_>>::new();
+    for (operation, step) in trace.iter().filter(|it| it.0.asked.is_some()) {
+        times.entry((operation.route.worker, step.clone().request())).or_default().push(operation.at);
+    }
+    times
+}
+
+/// The other workers that start with the command of this one.
+fn copies(application: &Application, of: usize) -> impl Iterator<Item = usize> {
+    let workers = &application.workers;
+    (0..application.initial_workers).filter(move |it| *it != of && workers[*it].1 == workers[of].1)
+}
+
+fn precedes_checks(history: &History, time: Time) -> bool {
+    history.checked_from.is_none_or(|from| time < from)
+}
+
+impl Recovery {
+    pub(crate) fn new(application: &Application, survey: &Survey) -> Self {
+        let regular = request_times(&survey.trace(&survey.history)).into_iter().filter_map(|(key, times)| {
+            let interval = times.windows(2).map(|pair| pair[1].since(pair[0])).max()?;
+            (*times.last()? + interval * 2 >= survey.history.end).then_some((key, interval))
+        });
+        let of_some = BTreeMap::from_iter(regular);
+        let mut regular = of_some.clone();
+        regular.retain(|(worker, step), _| copies(application, *worker).all(|copy| of_some.contains_key(&(copy, step.clone()))));
+        let known = survey.histories().flat_map(|it| survey.trace(it).points(Time::ZERO)).map(|it| it.key).collect();
+        Self { known, regular, passed_on: BTreeSet::new(), has_raced_holders: false }
+    }
+
+    pub(crate) fn sequels(&mut self, application: &Application, survey: &Survey, run: &Run, anomalies: &[Anomaly]) -> Sequels {
+        let Some(last) = run.case.faults.last() else { return Sequels::default() };
+        let trace = survey.trace(&run.history);
+        let mut essential = reconnections(application, run, &trace);
+        essential.extend(self.for_rescuer(application, run, &trace).map(|it| vec![it]));
+        if let Some(Anomaly::TwoHolders(_, second)) = anomalies.first()
+            && !std::mem::replace(&mut self.has_raced_holders, true)
+        {
+            let races = races::faults(application, survey, &trace, trace.operations[*second].end().max(last.end()));
+            essential.extend(races.into_iter().filter(|it| precedes_checks(&run.history, it.start())).map(|it| vec![it]));
+        }
+        let mut points = trace.points(Time(last.sent_ns + 2));
+        points.retain(|it| precedes_checks(&run.history, it.operation.end()) && self.known.insert(it.key.clone()));
+        let points = Vec::from_iter(&points);
+        let crashes = distinct_crashes(&points).into_iter().filter(|it| it.operation.is_visible());
+        let crashes = crashes.filter_map(|it| it.after(application, Action::Crash));
+        let resets = points.iter().filter(|it| !it.operation.is_uncommitted).filter_map(|it| it.after(application, Action::Reset));
+        let cases = |all: Vec<Vec<Fault>>| {
+            let cases = all.into_iter().map(|more| run.case.with_faults([run.case.faults.clone(), more].concat()));
+            cases.filter(|it| it.faults.len() <= MAX_FAULTS && it.is_tolerated(application)).collect()
+        };
+        Sequels { essential: cases(essential), at_points: cases(crashes.chain(resets).map(|it| vec![it]).collect()) }
+    }
+
+    /// If a worker runs on but has stopped a regular request, a copy hides that from the checks. That copy
+    /// then gets the last fault too.
+    fn for_rescuer(&mut self, application: &Application, Run { case, history, .. }: &Run, trace: &Trace<'_>) -> Option<Fault> {
+        let (last, times) = (case.faults.last()?, request_times(trace));
+        let has_stopped = |request: &(usize, Step)| {
+            let sent = times.get(request).and_then(|it| it.last()).copied().unwrap_or_default();
+            history.end.since(sent.max(history.healed)) > self.regular[request] * 5 / 4 + duration(SECOND)
+        };
+        let mut running = self.regular.keys().filter(|(worker, _)| history.workers[*worker].is_running());
+        let (message, step) = running.find_map(|request @ (worker, step)| {
+            let mut copies = copies(application, *worker).filter(|_| has_stopped(request));
+            let rescuer = copies.find(|copy| !has_stopped(&(*copy, step.clone())))?;
+            let mut later = history.messages().filter(|it| it.sent > history.healed && precedes_checks(history, it.sent));
+            let alike = later.find(|it| (it.route.worker, it.is_request, &it.label) == (rescuer, last.is_request, &last.message));
+            Some((alike?, step.clone()))
+        })?;
+        let key = (case.faults.len(), last.action.kind(), last.after_clock_reads > 0, step);
+        self.passed_on.insert(key).then(|| last.moved_to(message))
+    }
+}
+
+/// A server that has just restarted does so again, at the first requests with which the workers reconnect.
+/// Code that handles an error rarely expects another one.
+fn reconnections(application: &Application, Run { case, history, .. }: &Run, trace: &Trace<'_>) -> Vec<Vec<Fault>> {
+    let [first @ Fault { action: Action::RestartServer(_, QUICK_RESTART), .. }] = &case.faults[..] else {
+        return Vec::new();
+    };
+    let (service, mut seen) = (application.service_of(first.peer), BTreeSet::new());
+    let requests = trace.iter().filter(|(it, step)| {
+        it.at > first.end()
+            && precedes_checks(history, it.at)
+            && service.contains(&it.route.peer)
+            && !it.route.is_reliable
+            && seen.insert(*step)
+    });
+    let mut restarts = Vec::from_iter(requests.filter_map(|(it, step)| Target::new(it.asked.as_ref()?, step).fault(application, first.action)));
+    restarts.dedup_by_key(|it| it.sent_ns);
+    let mut sequels = Vec::from_iter(restarts.into_iter().take(RECONNECTION_POINTS).map(|it| vec![it]));
+    sequels.extend(sequels.first().map(|second| hang_before(&second[0])));
+    sequels
+}
+
+/// The server first accepts connections without answering, as a proxy in front of it would. The restart
+/// then finds every connection of every worker in its handshake, and not only one.
+fn hang_before(restart: &Fault) -> Vec<Fault> {
+    let hang = Fault { action: Action::PauseServer(Server::Leader, HANG), ..restart.clone() };
+    let restart = Fault { sent_ns: hang.end().0 + 2, ..restart.clone() };
+    vec![hang, restart]
+}

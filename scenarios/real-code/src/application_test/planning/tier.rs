@@ -1,0 +1,46 @@
+//! The groups of standard cases, in the order in which they are run.
+
+use crate::application_test::running::Case;
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Tier {
+    Crashes,
+    Races,
+    Resets,
+    Pauses,
+    /// Stops, faults of servers and endpoints, late starts, and one fault of each further kind.
+    Others,
+    StartUp,
+    Heartbeats,
+    /// A further fault, where an earlier one has led.
+    Recovery,
+    Long,
+    RareJobs,
+}
+
+impl Tier {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Crashes => "crashes",
+            Self::Races => "races",
+            Self::Resets => "resets",
+            Self::Pauses => "pauses",
+            Self::Others => "other faults",
+            Self::StartUp => "start-up",
+            Self::Heartbeats => "heartbeats",
+            Self::Recovery => "recovery",
+            Self::Long => "long faults",
+            Self::RareJobs => "rare jobs",
+        }
+    }
+
+    pub(crate) fn plan(self, case: Case) -> Planned {
+        Planned { tier: self, case }
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Planned {
+    pub(crate) tier: Tier,
+    pub(crate) case: Case,
+}

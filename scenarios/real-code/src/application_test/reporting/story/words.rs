@@ -1,0 +1,146 @@
+//! Reads and shortens the text of messages and output, without knowing the framework that wrote it.
+
+use crate::secrets::test_unmasked;
+use crate::virtual_time::wire::is_undecoded;
+
+/// The most characters of a word, such as an identifier, that are shown in full.
+const MAX_WORD: usize = 34;
+
+/// The characters that are kept of a long random part of a word.
+const KEPT: usize = 8;
+
+/// What programs say, in lower case, when something has gone wrong.
+const TROUBLE: [&str; 10] = [
+    "error",
+    "exception",
+    "fail",
+    "lost",
+    "could not",
+    "cannot",
+    "missing",
+    "expire",
+    "lock",
+    "fatal",
+];
+
+pub(super) fn tokens(text: &str) -> impl Iterator<Item = &str> {
+    let all = text.split(|it: char| !it.is_alphanumeric() && !"_-.".contains(it));
+    all.map(|it| it.trim_matches(['.', '-'])).filter(|it| !it.is_empty())
+}
+
+fn has_digit(word: &str) -> bool {
+    test_unmasked(word, |word| word.contains(|it: char| it.is_ascii_digit()))
+}
+
+pub(super) fn mentions(text: &str, value: &str) -> bool {
+    text.contains(value) && tokens(text).any(|it| it == value)
+}
+
+/// The words of a check's message that may identify a job.
+pub(super) fn values(reason: &str) -> Vec<&str> {
+    let quoted = Vec::from_iter(reason.split(['`', '\'', '"']).skip(1).step_by(2));
+    let assigned = reason.split_once(" = ").map_or("", |(_, value)| value);
+    let is_value = |word: &&str| {
+        has_digit(word) || mentions(assigned, word) || quoted.iter().any(|it| mentions(it, word))
+    };
+    let (mut values, other): (Vec<_>, _) =
+        tokens(reason).filter(is_value).partition(|it| has_digit(it));
+    values.extend(other);
+    values
+}
+
+/// Whether a word is unlikely to occur in two places by chance, as a small number or a time would.
+pub(super) fn is_identifier(word: &str) -> bool {
+    test_unmasked(word, |word| {
+        let is_date = word.as_bytes().get(4) == Some(&b'-') && word.starts_with("20");
+        word.len() >= 5
+            && word.contains(|it: char| it.is_ascii_digit())
+            && word.contains(char::is_alphabetic)
+            && !is_date
+            && !word.ends_with('Z')
+    })
+}
+
+pub(super) fn output_kind(line: &str) -> String {
+    Vec::from_iter(tokens(line).filter(|it| !has_digit(it)).take(16)).join(" ")
+}
+
+pub(super) fn is_trouble(line: &str) -> bool {
+    let line = line.to_lowercase();
+    TROUBLE.iter().any(|it| line.contains(it))
+}
+
+/// Shortens a text to about `length` characters. It keeps the words that have one of `values`.
+pub(super) fn shorten(text: &str, length: usize, values: &[&str]) -> String {
+    if is_undecoded(text) {
+        return format!("{}, not decoded)", text.split(')').next().unwrap_or(text));
+    }
+    let is_kept = |word: &str| values.iter().any(|it| mentions(word, it));
+    let short = |word: &str| match is_kept(word) || word.chars().count() <= MAX_WORD - 3 {
+        true => word.to_owned(),
+        false => shorten_word(word),
+    };
+    let words = Vec::from_iter(text.split_whitespace().map(short));
+    if words.iter().map(|it| it.chars().count() + 1).sum::<usize>() <= length + KEPT {
+        return words.join(" ");
+    }
+    // The end of a request often has its expiry or its condition.
+    let fitting = |words: &mut dyn Iterator<Item = &String>, mut room: usize| {
+        let fits = |word: &&String| {
+            room.checked_sub(word.chars().count() + 1).map(|it| room = it).is_some()
+        };
+        words.take_while(fits).count()
+    };
+    let head = fitting(&mut words.iter(), length * 2 / 3).max(1);
+    let tail = words.len() - fitting(&mut words.iter().rev(), length / 3);
+    let value = (head..tail).find(|at| is_kept(&words[*at]));
+    let is_shown = |at: usize| at < head || at >= tail || Some(at) == value;
+    let mut shown = Vec::from_iter(
+        words.iter().enumerate().map(|(at, word)| if is_shown(at) { word } else { "..." }),
+    );
+    shown.dedup_by(|a, b| *a == "..." && a == b);
+    shown.join(" ")
+}
+
+/// Cuts the random parts of a word, such as a hash or Base64, and then its middle.
+fn shorten_word(word: &str) -> String {
+    let is_inner = |it: char| it.is_alphanumeric() || "-+=".contains(it);
+    let cut = |part: &str| {
+        let (run, separator) = part.split_at(part.trim_end_matches(|it| !is_inner(it)).len());
+        match run.char_indices().nth(KEPT).filter(|_| run.len() > 20 && has_digit(run)) {
+            Some((end, _)) => format!("{}…{separator}", &run[..end]),
+            None => part.to_owned(),
+        }
+    };
+    let signs = Vec::from_iter(
+        String::from_iter(word.split_inclusive(|it| !is_inner(it)).map(cut)).chars(),
+    );
+    match signs.len() > 2 * MAX_WORD {
+        true => String::from_iter(
+            signs[..MAX_WORD].iter().chain(&['…']).chain(&signs[signs.len() - MAX_WORD..]),
+        ),
+        false => String::from_iter(signs),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shortened_text_keeps_the_values_of_the_check() {
+        let filler = "word ".repeat(40);
+        let text = format!("PUT {filler}order-7 {filler}PX 2000");
+        let short = shorten(&text, 40, &["order-7"]);
+        assert!(short.starts_with("PUT word") && short.ends_with("PX 2000"), "{short}");
+        assert!(short.contains("... order-7 ...") && short.len() < 70, "{short}");
+        assert_eq!(shorten("DEL é:414595f89eb54d339bb7ab07cf4c5128", 40, &[]), "DEL é:414595f8…");
+        assert_eq!(shorten("(389 bytes) KX>cT", 40, &[]), "(389 bytes, not decoded)");
+    }
+
+    #[test]
+    fn values_are_numbers_identifiers_and_quotations() {
+        assert_eq!(values("report-0 is lost, with status b'queued'"), ["report-0", "queued"]);
+        assert_eq!(values("mail got 2 requests with body.to = ann"), ["2", "ann"]);
+    }
+}

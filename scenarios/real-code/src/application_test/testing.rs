@@ -1,0 +1,9 @@
+//! Connects the planner and the runner to the campaign.
+
+mod cause;
+mod progress;
+mod replay;
+mod tester;
+mod workload;
+
+pub use workload::test;

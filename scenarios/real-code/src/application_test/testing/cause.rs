@@ -1,0 +1,85 @@
+//! Tells the causes of a check's violations apart, by where in the work their faults are.
+//!
+//! A bug usually shows at several consecutive steps, such as all those under one lock. These are one
+//! finding. Each of them is a signature of its own, so accepting one place does not accept another.
+
+use crate::application_test::running::{Run, Site};
+use crate::campaign::findings::Cause;
+use locklab_scenarios_core::test_report::TestFinding;
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct Violation {
+    check: String,
+    follows_data_loss: bool,
+    /// That of the first fault.
+    site: Option<Site>,
+    has_one_fault: bool,
+}
+
+impl Violation {
+    pub(super) fn new(check: &str, run: &Run) -> Self {
+        Self {
+            check: check.to_owned(),
+            follows_data_loss: run.history.erased_server.is_some(),
+            site: run.case.faults.first().and_then(|it| it.site.clone()),
+            has_one_fault: run.case.faults.len() == 1,
+        }
+    }
+}
+
+impl Cause for Violation {
+    const IS_TRANSITIVE: bool = true;
+
+    /// Only the faults that are injected at every step can show that two places are separate.
+    fn explains(&self, other: &Self) -> bool {
+        let position = |it: &Self| it.site.as_ref()?.position.filter(|_| it.has_one_fault);
+        let step = |it: &Self| it.site.as_ref().map(|it| it.step.clone());
+        self.is_same_harm(other)
+            && match (position(self), position(other)) {
+                (Some((kind, own)), Some(theirs)) => step(self) == step(other) || kind == theirs.0 && own.abs_diff(theirs.1) <= 1,
+                _ => true,
+            }
+    }
+
+    fn is_same_harm(&self, other: &Self) -> bool {
+        (&self.check, self.follows_data_loss) == (&other.check, other.follows_data_loss)
+    }
+
+    fn covers(&self, other: &Self) -> bool {
+        self.explains(other)
+    }
+
+    fn signature(&self) -> Option<String> {
+        let Site { step, position } = self.site.as_ref()?;
+        Some(format!("{} {} {step} {position:?}", self.check, self.follows_data_loss))
+    }
+
+    fn sign(&self, finding: &mut TestFinding, _is_exact: bool) {
+        finding.sign_invariant(self.site.as_ref().map(|it| &*it.step));
+    }
+
+    fn distinguish(&self, finding: &mut TestFinding, others: &[TestFinding]) {
+        finding.number_after(others);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(step: &str, position: Option<(&'static str, usize)>) -> Violation {
+        let site = Some(Site { step: step.to_owned(), position });
+        Violation { check: "paid".to_owned(), follows_data_loss: false, site, has_one_fault: true }
+    }
+
+    #[test]
+    fn neighbouring_steps_are_one_cause_and_distant_ones_are_two() {
+        let crash = at("RPOP jobs", Some(("crash", 4)));
+        assert!(crash.explains(&at("SET owner", Some(("crash", 5)))));
+        assert!(crash.explains(&at("RPOP jobs", Some(("reset", 14)))));
+        assert!(crash.explains(&at("SADD done", None)));
+        assert!(!crash.explains(&at("SADD done", Some(("crash", 6)))));
+        assert!(!crash.explains(&at("GET installed", Some(("reset", 13)))));
+        assert!(!crash.explains(&Violation { follows_data_loss: true, ..crash.clone() }));
+    }
+}

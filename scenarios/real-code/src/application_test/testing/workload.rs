@@ -1,0 +1,318 @@
+//! Surveys an application, plans its test, and keeps what its runs have shown.
+
+use super::progress::Progress;
+use super::tester::{Knowledge, Tester, Trial};
+use crate::application_test::description::application::{Application, failure};
+use crate::application_test::checking::catalogue;
+use crate::application_test::checking::outcome::Verdict;
+use crate::application_test::description::config::{PROGRESS, RECOVERY};
+use crate::application_test::description::invariant::Test;
+use crate::application_test::observation::{Anomaly, anomalies};
+use crate::application_test::planning::{Recovery, Search, Standard, Survey, Tier, baseline, diagnose, enumerated, longer_outage, unsurveyed_work};
+use crate::application_test::reporting::artifact::ApplicationArtifact;
+use crate::application_test::reporting::story::guarantee;
+use crate::application_test::running::{Case, MAX_EXTRA_ATTEMPTS, Run, Runner};
+use crate::RealError;
+use crate::campaign::budget::Budget;
+use crate::campaign::run::{Plan, run, stamp, unprepared};
+use crate::campaign::schedule::{Job, Source};
+use crate::campaign::fault::seconds;
+use crate::campaign::tally::Tally;
+use crate::campaign::workload::{Observation, Witness, Workload};
+use crate::campaign::{Observer, Settings, TestOptions};
+use locklab_scenarios_core::test_report::{AdapterCheckRow, TestReport};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+
+/// The standard cases at the points of recovery code are at most this many, or one for each step of the work.
+/// The others follow the standard cases.
+const MIN_RECOVERY_CASES: usize = 12;
+
+/// The tier of a standard case.
+type Purpose = Option<Tier>;
+
+struct Workers<'a> {
+    application: &'a Application,
+    knowledge: Arc<Knowledge>,
+    search: Search,
+    recovery: Recovery,
+    /// How many more cases at new points can be standard ones.
+    recovery_cases: usize,
+    progress: Progress,
+    /// What the cost limits have left out.
+    omissions: BTreeSet<String>,
+    leader_changes: u64,
+    /// Whether a check has failed to run, and whether one is violated without any fault.
+    has_failed_check: bool,
+    fails_without_faults: bool,
+    /// The invariants that have a warning about a failure that was forgiven.
+    forgiven: BTreeSet<String>,
+    /// The kinds of fault that `--faults` selects, and that no run has had yet.
+    missing_kinds: Vec<String>,
+    /// Why the faults miss some of the work, if they do.
+    unsurveyed_work: Option<String>,
+}
+
+/// Looks for faults that violate the application's invariants. If all are violated, it ends after the standard cases.
+///
+/// # Errors
+///
+/// If the servers or workers do not start, or `setup` fails.
+pub fn test(
+    application: &Application,
+    settings: &Settings,
+    observer: &dyn Observer<ApplicationArtifact>,
+) -> Result<TestReport, RealError> {
+    Budget::enforce(settings, application.timing(), |budget| {
+        let mut tester = Tester { runner: Runner::new(application), knowledge: None };
+        let (plan, mut report) = (plan(&mut tester, budget.options), empty_report(application));
+        // A worker has failed to start, or has kept the run from going on.
+        let failed = tester.runner.unfinished.take().filter(|_| !budget.is_interrupted()).map(|it| tester.describe_failure(&it));
+        let replay = failed.and_then(|(finding, artifact)| observer.save_note(&report, &finding, &artifact));
+        let see = replay.map(|it| format!("\n`{it}` repeats the run, and that directory has the whole log of each worker"));
+        match plan {
+            Ok(Ok(plan)) => {
+                let knowledge = tester.knowledge.clone();
+                let new_tester = || Tester { runner: Runner::new(application), knowledge: knowledge.clone() };
+                Ok(run(plan, report, (tester, new_tester), budget, observer))
+            }
+            Ok(Err(problem)) => {
+                report.adapter_checks.push(doubt("the application works", problem + &see.unwrap_or_default()));
+                Ok(stamp(report, budget))
+            }
+            Err(RealError::Io(action, why)) if see.is_some() => {
+                Err(failure(action, why.to_string() + &see.unwrap_or_default()))
+            }
+            Err(error) => unprepared(error, report, budget),
+        }
+    })
+}
+
+fn standard_job(tier: Tier, case: Case) -> Job<Case, Purpose> {
+    let site = case.faults.last().and_then(|it| it.site.as_ref());
+    let step = site.filter(|it| it.position.is_some()).map(|it| it.step.clone());
+    Job { source: Source::Standard, case, purpose: Some(tier), step, rank: tier as u8 }
+}
+
+/// The inner error is why a test would prove nothing.
+fn plan<'a>(tester: &mut Tester<'a>, options: &TestOptions) -> Result<Result<Plan<Tester<'a>, Workers<'a>>, String>, RealError> {
+    let runner = &mut tester.runner;
+    let (application, mut survey) = (runner.application, Survey::take(runner, options.seed)?);
+    if let Some(problem) = survey.why_broken(application) {
+        runner.unfinished = Some(Run { case: survey.base, history: survey.history, is_quick: false });
+        return Ok(Err(problem));
+    }
+    let baseline = baseline(runner, &mut survey)?;
+    if let Some(problem) = diagnose(runner, &survey, &baseline)? {
+        return Ok(Err(problem));
+    }
+    let first = runner.recheck(baseline)?;
+    let standard = Standard::plan(application, &survey);
+    let mut jobs = Vec::from_iter(standard.cases.iter().map(|it| standard_job(it.tier, it.case.clone())));
+    if !survey.has_ended && application.file.duration.or(application.file.warm_up).is_none() {
+        jobs.push(standard_job(Tier::RareJobs, Case { looks_ahead: true, ..Case::first(options.seed) }));
+    }
+    jobs.extend(enumerated(application, &survey, &standard.cases).into_iter().map(|it| Source::Enumerated.job(it)));
+    let knowledge = Arc::new(Knowledge { standard: standard.cases.iter().map(|it| it.case.clone()).collect(), survey });
+    let survey = &knowledge.survey;
+    let workload = Workers {
+        application,
+        search: Search::new(survey, (options.seed, options.shard.0)),
+        recovery: Recovery::new(application, survey),
+        recovery_cases: standard.work.len().max(MIN_RECOVERY_CASES),
+        progress: Progress::new(&standard),
+        omissions: standard.omission.into_iter().collect(),
+        leader_changes: 0,
+        has_failed_check: false,
+        fails_without_faults: false,
+        forgiven: BTreeSet::new(),
+        missing_kinds: application.overrides.faults.clone(),
+        unsurveyed_work: unsurveyed_work(survey, &first.history),
+        knowledge: Arc::clone(&knowledge),
+    };
+    tester.knowledge = Some(knowledge);
+    Ok(Ok(Plan { workload, jobs, first: Some(first.into()), claim: standard.claim }))
+}
+
+fn empty_report(application: &Application) -> TestReport {
+    let file = &application.file;
+    let mut report = TestReport {
+        lock: format!("{}@{}", application.name(), application.servers),
+        library: application.name(),
+        warnings: Vec::from_iter(application.slowness.get().cloned()),
+        ..TestReport::default()
+    };
+    let declared = file.invariants.iter().map(|invariant| &*invariant.name);
+    for name in declared.chain(file.progress.as_ref().map(|_| PROGRESS)) {
+        report.count_check((name, guarantee(name)), 0);
+    }
+    for name in catalogue::declared(&application.directory) {
+        let name = crate::secrets::mask(&name);
+        report.count_check((&name, guarantee(&name)), 0);
+    }
+    report.warnings.extend(application.warnings());
+    report
+}
+
+fn doubt(name: &str, problem: String) -> AdapterCheckRow {
+    AdapterCheckRow { name: name.to_owned(), problem: Some(problem), is_fatal: false }
+}
+
+impl Workers<'_> {
+    /// The further cases to which a standard one leads.
+    fn follow_ups(&mut self, tier: Tier, run: &Run, anomalies: &[Anomaly]) -> Vec<Job<Case, Purpose>> {
+        let (longer, omission) = longer_outage(self.application, run);
+        self.omissions.extend(omission);
+        let mut jobs = Vec::from_iter(longer.map(|case| standard_job(Tier::Long, case)));
+        // Their runs are too costly to repeat with further faults.
+        if tier >= Tier::Long {
+            return jobs;
+        }
+        let sequels = self.recovery.sequels(self.application, &self.knowledge.survey, run, anomalies);
+        jobs.extend(sequels.essential.into_iter().map(|case| standard_job(Tier::Recovery, case)));
+        for case in sequels.at_points {
+            jobs.push(if self.recovery_cases > 0 { standard_job(Tier::Recovery, case) } else { Source::FollowUp.job(case) });
+            self.recovery_cases = self.recovery_cases.saturating_sub(1);
+        }
+        jobs
+    }
+
+    /// Warns of what a passing run has shown, although no invariant has objected.
+    fn warn(&mut self, run: &Run, anomalies: &[Anomaly], tally: &mut Tally) {
+        let (after, operations) = (run.as_injected().describe(), run.history.operations());
+        let name = |index: usize| &self.application.workers[operations[index].route.worker].0;
+        for anomaly in anomalies {
+            tally.warn(match *anomaly {
+                Anomaly::TwoHolders(first, second) => format!(
+                    "two workers hold one lock: {} goes on with its work although its session has ended, and {} has been granted `{}`",
+                    name(first), name(second), operations[second].texts[0]
+                ),
+                Anomaly::Leak(_, release) => format!(
+                    "a lock stays taken: the release `{}` of {} is refused, as when a pool sends it to another session",
+                    operations[release].texts[0], name(release)
+                ),
+            });
+        }
+        for invariant in self.application.file.invariants.iter().filter(|it| it.always.is_none()) {
+            if let Some(length) = run.history.forgiven.get(&invariant.name).filter(|it| !it.is_zero())
+                && matches!(invariant.test, Test::Command(_) | Test::NoRows(_))
+                && self.forgiven.insert(invariant.name.clone())
+            {
+                tally.warn(format!(
+                    "a failure was forgiven: {:?} failed for at least {} {after}, and then held. Set `always = true` if it must never \
+                     fail, or `always = false` if it may see work in progress",
+                    invariant.name,
+                    seconds(*length)
+                ));
+            }
+        }
+    }
+}
+
+impl<'a> Workload<Tester<'a>> for Workers<'a> {
+    type Purpose = Purpose;
+
+    fn random(&mut self) -> Option<(Purpose, Case)> {
+        Some((None, self.search.next(self.application, &self.knowledge.survey)))
+    }
+
+    fn queued(&mut self, tier: Purpose) {
+        tier.into_iter().for_each(|tier| self.progress.planned(tier));
+    }
+
+    fn news(&mut self) -> Vec<String> {
+        self.progress.take_news()
+    }
+
+    fn ended_early(&mut self, tier: Purpose) -> bool {
+        tier.into_iter().for_each(|tier| self.progress.ran(tier, false));
+        false
+    }
+
+    fn adapt(&self, case: &mut Case) {
+        let has_flickered = self.application.has_flickered.load(Relaxed);
+        case.extra_attempts = if has_flickered { MAX_EXTRA_ATTEMPTS } else { 0 };
+    }
+
+    fn observe(&mut self, tier: Purpose, Trial { run, rare }: &Trial, tally: &mut Tally) -> Observation<Tester<'a>, Purpose> {
+        let mut seen = Observation::default();
+        seen.follow_ups.extend(rare.cases.iter().map(|case| standard_job(Tier::RareJobs, case.clone())));
+        rare.doubt.iter().for_each(|doubt| tally.report.add_doubt(doubt));
+        for kind in run.case.faults.iter().flat_map(|it| it.kinds(self.application)) {
+            self.missing_kinds.retain(|it| it != kind);
+        }
+        self.leader_changes += run.history.leader_changes;
+        for (name, (_, verdict)) in &run.history.verdicts {
+            tally.report.count_check((name, guarantee(name)), u64::from(*verdict == Verdict::Held));
+            match verdict {
+                Verdict::Violated(_) => seen.bugs.push(name.clone()),
+                Verdict::Failed(_) if !self.has_failed_check => {
+                    self.has_failed_check = true;
+                    seen.notes.push((name.clone(), 0));
+                }
+                _ => {}
+            }
+        }
+        tally.violated.extend(seen.bugs.iter().cloned());
+        self.fails_without_faults |= run.case.faults.is_empty() && !seen.bugs.is_empty();
+        if seen.bugs.is_empty() {
+            let anomalies = anomalies(run.history.operations(), |it| self.knowledge.survey.focus.covers(it));
+            self.warn(run, &anomalies, tally);
+            self.search.observe(&self.knowledge.survey, &run.case, &run.history);
+            seen.follow_ups.extend(tier.map(|tier| self.follow_ups(tier, run, &anomalies)).unwrap_or_default());
+        }
+        tally.report.suite.planned += seen.follow_ups.iter().filter(|it| it.source == Source::Standard).count() as u64;
+        tier.into_iter().for_each(|own| self.progress.ran(own, seen.follow_ups.iter().all(|it| it.purpose != tier)));
+        seen
+    }
+
+    fn report_note(&self, witness: &Witness<Tester<'a>>, see: &str, tally: &mut Tally) {
+        let Witness { run: Trial { run, .. }, violation: name } = witness;
+        if let Some((_, Verdict::Failed(why))) = run.history.verdicts.get(name) {
+            let problem = format!(
+                "the check {name:?} could not run {}: {why}{see}",
+                run.as_injected().describe()
+            );
+            tally.report.adapter_checks.push(doubt("every check runs", problem));
+        }
+    }
+
+    fn is_exhausted(&self, report: &TestReport) -> bool {
+        let mut own = report.declares.iter().filter(|name| *name != RECOVERY);
+        // A later standard case may show another cause, unless it fails for the same one as every run.
+        (self.fails_without_faults || self.progress.is_complete()) && own.all(|name| {
+            report
+                .findings
+                .iter()
+                .any(|finding| finding.is_of_check(name) && !finding.follows_data_loss())
+        })
+    }
+
+    fn finish(self, report: &mut TestReport) {
+        self.progress.report(report);
+        self.omissions.iter().for_each(|it| report.add_coverage(it));
+        let survey = &self.knowledge.survey;
+        self.unsurveyed_work.iter().for_each(|doubt| report.add_doubt(doubt));
+        if !self.missing_kinds.is_empty() && report.findings.is_empty() {
+            let kinds = self.missing_kinds.join(" or ");
+            report.add_doubt(&format!(
+                "no run had a {kinds} fault, although `--faults` selects it; remove the kinds that do \
+                 not apply to this application"
+            ));
+        }
+        if !survey.has_work()
+            && self.application.file.duration.is_none()
+            && survey.history.verdicts.is_empty()
+        {
+            report.add_doubt(
+                "the workers were not seen to change what the checks read; add a `progress` command, \
+                 make the work more frequent, or set a `duration` that includes it",
+            );
+        }
+        if survey.history.has_leaders && self.leader_changes == 0 && report.findings.is_empty()
+        {
+            report.warnings.push("no leader changed, so failover was not tested".to_owned());
+        }
+    }
+}
