@@ -229,7 +229,7 @@ impl TestFinding {
     fn stands_for(&self, other: &Self) -> bool {
         self.cause() == other.cause()
             && match other.invariant() {
-                Some((name, _)) => self.is_of_check(&name),
+                Some((name, _)) => self.is_of_check(&name) && self.cause_suffix() == other.cause_suffix(),
                 None => self.explains(other.guarantee, &other.faults),
             }
     }

@@ -38,6 +38,11 @@ impl TestFinding {
         self.faults.extend((count > 0).then(|| format!("{CAUSE}{}", count + 1)));
     }
 
+    /// Its faults, without that number.
+    pub fn fault_kinds(&self) -> Vec<&str> {
+        self.faults.iter().map(String::as_str).filter(|it| !it.starts_with(CAUSE)).collect()
+    }
+
     /// What that has added to its id.
     pub(super) fn cause_suffix(&self) -> String {
         self.faults.iter().find(|it| it.starts_with(CAUSE)).map(|it| format!("-{it}")).unwrap_or_default()

@@ -56,7 +56,7 @@ impl TestFinding {
         self.story.len() > known
     }
 
-    /// The fewest names that accept it. It has none if it is an application's, or from an old report.
+    /// The fewest names that accept it. It has none if it is from an old report.
     pub fn signatures(&self) -> Vec<&str> {
         let mut all = Vec::from_iter(self.all_signatures());
         all.sort_by_key(|it| (it.1.is_some(), it.0.len(), it.0));

@@ -151,6 +151,7 @@ fn test(
     random: &[&[Action]],
 ) -> (TestReport, Vec<String>) {
     let job = |case: &&[Action]| Job {
+        rank: 0,
         step: Some(format!("{case:?}")),
         ..Source::Standard.job(case.to_vec())
     };

@@ -17,7 +17,7 @@ mod postgres;
 mod reader;
 mod redis;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod zookeeper;
 
 pub(crate) use redis::Scripts;

@@ -131,6 +131,11 @@ impl Invariant {
         self.always == Some(true)
     }
 
+    /// Whether it checks data, and may fail for a while.
+    pub(crate) fn may_forgive(&self) -> bool {
+        !self.must_always_hold() && matches!(self.test, Test::Command(_) | Test::NoRows(_))
+    }
+
     /// Checks that the application has what it names.
     pub(crate) fn check(&self, targets: &BTreeMap<&str, Target>) -> Result<(), Problem> {
         let require = |wanted: Target, noun, name: &str| {

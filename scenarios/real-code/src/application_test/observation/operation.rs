@@ -59,6 +59,10 @@ impl Operation {
         [&self.request].into_iter().chain(&self.commits).flat_map(|it| &it.accesses)
     }
 
+    pub(crate) fn changes_schema(&self) -> bool {
+        [&self.request].into_iter().chain(&self.commits).any(|it| it.changes_schema)
+    }
+
     /// What it has changed.
     pub(crate) fn writes(&self) -> impl Iterator<Item = &str> {
         self.accesses().filter(|it| it.is_write && self.effect == Effect::Change).map(|it| &*it.name)

@@ -34,6 +34,8 @@ pub(crate) struct Request {
     pub(crate) verb: String,
     /// The statement without its values, or the hash of the script. It is empty if the verb says it all.
     pub(crate) program: String,
+    /// A short hash of that, which tells programs apart in the name of a step.
+    pub(crate) digest: u16,
     pub(crate) effect: Effect,
     pub(crate) accesses: Vec<Access>,
     /// Whether those are tables, whose names never contain data.
@@ -56,6 +58,7 @@ impl Request {
         Self {
             verb: verb.to_owned(),
             program: String::new(),
+            digest: 0,
             effect,
             accesses: Vec::new(),
             is_on_tables: false,
@@ -72,13 +75,15 @@ impl Request {
 
     /// `now` is the time since 1970, with which deadlines are compared.
     pub(super) fn of(call: Call, now: Duration, prepared: &mut sql::Prepared) -> Self {
-        match call {
+        let request = match call {
             Call::Sql(dialect, statements) => sql::request(dialect, &statements, now, prepared),
             Call::Redis(words, script) => redis::request(&words, script.as_deref(), now),
             Call::Http { method, target, body } => fields::http(&method, &target, &body, now),
             Call::Command(command) => fields::command(command, now),
             Call::Opaque(values) => Self { values, ..Self::new(UNDECODED, Effect::Change) },
-        }
+        };
+        let digest = request.program.bytes().fold(0_u16, |hash, byte| hash.wrapping_mul(31).wrapping_add(byte.into()));
+        Self { digest, ..request }
     }
 
     pub(crate) fn is_undecoded(&self) -> bool {

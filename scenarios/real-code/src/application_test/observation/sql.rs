@@ -13,9 +13,12 @@ use std::time::Duration;
 /// The statements that a connection has named with `PREPARE`.
 pub(super) type Prepared = BTreeMap<String, Vec<Term>>;
 
-/// The starts of the names of built-in functions that change nothing, and that are not keywords.
-const HARMLESS: [&str; 12] = [
-    "pg_", "now", "current_", "clock_", "unix_", "utc_", "to_", "json", "generate_", "set_config", "last_insert_id", "is_",
+/// The built-in functions that clients call alone, and that change no data. So do those of PostgreSQL's `pg_` prefix.
+#[rustfmt::skip]
+const HARMLESS: [&str; 22] = [
+    "clock_timestamp", "coalesce", "count", "current_database", "current_schema", "current_setting", "database",
+    "exists", "extract", "generate_series", "is_free_lock", "is_used_lock", "json_each", "jsonb_array_elements",
+    "last_insert_id", "now", "set_config", "to_regclass", "to_regtype", "unix_timestamp", "unnest", "version",
 ];
 
 #[derive(Clone, PartialEq, Debug)]
@@ -203,7 +206,9 @@ fn calls(terms: &[Term], request: &mut Request) {
     let has_tables = !request.accesses.is_empty();
     for at in 0..terms.len() {
         let Some((function, end)) = name(terms, at).filter(|it| is_sign(terms, it.1, &Token::LParen)) else { continue };
-        let before = keyword(terms, at.wrapping_sub(1));
+        // In `EXTRACT(epoch FROM max(at))`, no source of rows follows.
+        let is_extract = keyword(terms, at.wrapping_sub(4)) == K::EXTRACT;
+        let before = if is_extract { K::NoKeyword } else { keyword(terms, at.wrapping_sub(1)) };
         let is_lock = function.contains("advisory") || ["get_lock", "release_lock"].contains(&function);
         let resource = if is_lock && end == at + 1 {
             // The second argument of `GET_LOCK` is a timeout.
@@ -220,8 +225,9 @@ fn calls(terms: &[Term], request: &mut Request) {
             "(lock)"
         } else if function == "pg_notify"
             || (matches!(before, K::FROM | K::CALL) || before == K::SELECT && !has_tables)
-                && keyword(terms, end - 1) == K::NoKeyword
-                && !HARMLESS.iter().any(|it| function.starts_with(it))
+                && !matches!(keyword(terms, end - 1), K::LATERAL | K::CAST | K::NOT | K::DISTINCT)
+                && !function.starts_with("pg_")
+                && !HARMLESS.contains(&function)
         {
             request.empty_reply = EmptyReply::Unknown;
             function

@@ -32,7 +32,7 @@ const ID_LENGTH: usize = 12;
 pub(crate) struct Step {
     pub(crate) role: usize,
     service: usize,
-    /// Such as `SET done:#`. That of a statement or a script ends with the start of its hash.
+    /// Such as `SET done:#`. That of a statement or a script ends with its digest.
     pub(crate) name: String,
     /// Its further resources, and the values that are states.
     details: String,
@@ -176,16 +176,16 @@ impl Vocabulary {
         let mut details = parts.split_off(first);
         details.retain(|it| it != "#");
         details.dedup();
-        // A commit is told from others by the last change of its transaction.
-        let subject = commits.last().unwrap_or(request);
+        // A commit is told from others by the last change of its transaction, and by its changes of the schema.
+        let subject = commits.iter().rfind(|it| it.lock.is_none()).unwrap_or(request);
+        details.extend(commits.iter().filter(|it| it.changes_schema).map(|it| it.program.clone()));
         let target = subject.accesses.iter().min_by_key(|it| !it.is_write).map_or("", |it| &it.name);
         let target = match (subject.is_on_tables, commits.is_empty()) {
             (true, _) => target.to_owned(),
             (_, true) => parts.concat(),
             _ => without_numbers(target),
         };
-        let hash = sha1_smol::Sha1::from(&subject.program).digest().to_string();
-        let hash = if subject.program.is_empty() { String::new() } else { format!(" ({})", &hash[..4]) };
+        let hash = if subject.program.is_empty() { String::new() } else { format!(" ({:04x})", subject.digest) };
         let name = format!("{} {target}", request.verb).trim().to_owned() + &hash;
         let status = status.filter(|_| request.empty_reply == EmptyReply::Unknown && *effect == Effect::Change);
         let details = details.join(" ") + &subject.program;

@@ -18,7 +18,7 @@ const OUTAGE_STEPS: u64 = 30_000;
 const OUTAGE_FACTOR: u64 = 4;
 
 /// The steps of all cases that wait for a long lease.
-const LEASE_STEPS: u64 = 1_000_000;
+const LEASE_STEPS: u64 = 600_000;
 
 /// How many points from the grant of a long lease on get a fault.
 const LEASED_POINTS: usize = 4;

@@ -3,13 +3,17 @@
 //! Such a step changes something, or is the read that leads up to a change. Earlier reads are not
 //! points, because a fault after the last one leaves them all stale.
 
-use crate::application_test::observation::{Effect, Focus, Operation, Step, Vocabulary};
+use crate::application_test::observation::{Effect, Focus, Operation, Party, Step, Vocabulary};
 use crate::application_test::running::LATE_LEAD;
+use crate::application_test::description::ticks::{SECOND, duration};
 use locklab_protocols::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How many writes of a batch are points, if they are one step but have different keys.
 const BATCH_POINTS: usize = 6;
+
+/// How many transactions before a worker's first work can belong to that job, although they never recur.
+const LEAD_IN: usize = 3;
 
 /// How often a heartbeat occurs at least.
 const MIN_BEATS: usize = 3;
@@ -63,22 +67,40 @@ impl<'a> Trace<'a> {
         for (operation, step) in self.iter().filter(|it| it.0.effect != Effect::Chatter) {
             occurrences.entry(step).or_default().push(operation);
         }
-        let is_work = |it: &Operation| self.focus.covers(it) && !is_schema(it);
-        let begin = self.operations.iter().find(|it| is_work(it)).map_or(Time::ZERO, |it| it.at);
-        let later = resources(self.operations.iter().filter(|it| it.at >= begin));
-        let is_central = |it: &Operation| is_work(it) || it.is_visible() && it.request.is_claim;
+        let is_work = |it: &Operation| self.focus.covers(it) && !it.changes_schema();
+        let begins = BTreeMap::from_iter(self.operations.iter().rev().filter(|it| is_work(it)).map(|it| (it.route.worker, it.at)));
+        let earliest = begins.values().min().copied().unwrap_or_default();
+        let is_early = |it: &Operation| it.at < begins.get(&it.route.worker).copied().unwrap_or(earliest);
+        let later = resources(self.operations.iter().filter(|it| !is_early(it)));
+        // When the last few transactions before each worker's work begin.
+        let mut lead_ins = BTreeMap::<_, (usize, Time)>::new();
+        for it in self.operations.iter().rev().filter(|it| is_early(it) && it.is_visible()) {
+            let (count, from) = lead_ins.entry(it.route.worker).or_default();
+            *count += usize::from(!it.is_uncommitted);
+            *from = if *count <= LEAD_IN { it.at } else { *from };
+        }
+        let leads_in = |it: &&Operation| lead_ins.get(&it.route.worker).is_some_and(|own| it.at >= own.1);
+        let is_central = |it: &Operation| is_work(it) || it.request.is_claim && !it.is_denied();
         let central = resources(self.operations.iter().filter(|it| is_central(it)));
+        let end = self.operations.last().map_or(Time::ZERO, |it| it.at);
         let phase = |all: &[&Operation]| {
             let mut by_worker = BTreeMap::<_, Vec<_>>::new();
             all.iter().for_each(|it| by_worker.entry(it.route.worker).or_default().push(*it));
             let (first, service) = (all[0], all[0].route.service);
             let writes = |known: &BTreeSet<_>| first.writes().any(|name| known.contains(&(service, name)));
-            let recurs = by_worker.values().any(|own| own.len() > 1 && own[own.len() - 1].at >= begin);
-            let is_steady = |own: &Vec<&Operation>| own.iter().all(|it| it.writes().eq(own[0].writes()));
-            if first.at < begin && !recurs && (is_schema(first) || !is_central(first) && !writes(&later)) {
+            let recurs = by_worker.values().any(|own| own.len() > 1 && !is_early(own[own.len() - 1]));
+            // The values of a call are its payload, but a heartbeat in a server has the time.
+            let is_alike = |a: &Operation, b: &Operation| a.writes().eq(b.writes()) && (a.route.party == Party::Server || a.request.values == b.request.values);
+            let is_steady = |own: &Vec<&Operation>| own.iter().all(|it| is_alike(it, own[0]));
+            let keeps_beating = |own: &Vec<&Operation>| match own[..] {
+                [.., before, last] => own.len() >= MIN_BEATS && end.since(last.at) <= last.at.since(before.at) * 3 + duration(SECOND),
+                _ => false,
+            };
+            let begins_job = !first.changes_schema() && all.iter().any(leads_in) && (is_central(first) || writes(&later));
+            if is_early(first) && !recurs && !begins_job {
                 Phase::StartUp
             } else if by_worker.values().all(is_steady)
-                && by_worker.values().any(|own| own.len() >= MIN_BEATS)
+                && by_worker.values().any(keeps_beating)
                 && !all.iter().any(|it| is_central(it))
                 && !writes(&central)
             {
@@ -130,10 +152,6 @@ impl<'a> Trace<'a> {
     }
 }
 
-fn is_schema(operation: &Operation) -> bool {
-    [&operation.request].into_iter().chain(&operation.commits).any(|it| it.changes_schema)
-}
-
 fn resources<'a>(operations: impl Iterator<Item = &'a Operation>) -> BTreeSet<(usize, &'a str)> {
     operations.flat_map(|own| own.accesses().map(|it| (own.route.service, &*it.name))).collect()
 }
@@ -171,9 +189,9 @@ impl<'a> Points<'a> {
     }
 }
 
-/// The first point in each uncommitted transaction, and all others. A crash anywhere in such a
-/// transaction leaves the same data.
-pub(super) fn distinct_crashes<'a, 'b>(points: &[&'b Point<'a>]) -> Vec<&'b Point<'a>> {
+/// The first point in each uncommitted transaction, and all others. A failure anywhere in such a
+/// transaction leaves the same data, and nothing else can see its changes.
+pub(super) fn one_per_transaction<'a, 'b>(points: &[&'b Point<'a>]) -> Vec<&'b Point<'a>> {
     let mut open = BTreeSet::new();
     points.iter().copied().filter(|it| !it.operation.is_uncommitted || open.insert(it.operation.transaction)).collect()
 }

@@ -7,9 +7,9 @@ use super::faults::Target;
 use super::points::{Phase, Trace};
 use super::survey::Survey;
 use crate::application_test::description::application::Application;
-use crate::application_test::description::ticks::ticks;
+use crate::application_test::description::ticks::{MAX_SIZE, ticks};
 use crate::application_test::observation::{Effect, Operation, Party, Step};
-use crate::application_test::running::Fault;
+use crate::application_test::running::{Fault, LATE_LEAD};
 use crate::campaign::fault::Action;
 use locklab_protocols::time::Time;
 use locklab_virtual_time::ConnectionId;
@@ -19,11 +19,12 @@ use std::time::Duration;
 /// No request waits longer. A longer wait is a pause, and has its own cases.
 const MAX_WAIT: Duration = Duration::from_secs(30);
 
-/// A request waits this much longer than the rival has needed, and a tenth of that time.
+/// A request waits this much longer than the rival has needed. If it may, it waits twice as long, because
+/// the wait also holds up whoever sends the next request. Shrinking then finds the delay that is needed.
 const MARGIN: Duration = Duration::from_millis(5);
 
 /// How many occurrences of a step, and how many later uses of each resource, are compared.
-const MAX_OCCURRENCES: usize = 48;
+const MAX_OCCURRENCES: usize = 128;
 const MAX_USES: usize = 48;
 
 /// How a rival is related to a request. The first is the most promising.
@@ -51,6 +52,8 @@ struct Finder<'a> {
     written: BTreeSet<(usize, &'a str)>,
     /// The positions of the operations of each connection, apart from chatter.
     connections: BTreeMap<ConnectionId, Vec<usize>>,
+    /// When each worker has first used each of its connections to a service.
+    pools: BTreeMap<(usize, usize), BTreeMap<ConnectionId, Time>>,
 }
 
 impl<'a> Finder<'a> {
@@ -63,7 +66,11 @@ impl<'a> Finder<'a> {
                 written.extend(it.writes().map(|name| (it.route.service, name)));
             }
         }
-        Self { trace, uses, written, connections }
+        let mut pools = BTreeMap::<_, BTreeMap<_, _>>::new();
+        for it in trace.operations {
+            pools.entry((it.route.worker, it.route.service)).or_default().entry(it.route.connection).or_insert(it.at);
+        }
+        Self { trace, uses, written, connections, pools }
     }
 
     /// A change with what it relies on: the rest of its transaction so far, or else the last read before it.
@@ -86,11 +93,15 @@ impl<'a> Finder<'a> {
         all.get(all.partition_point(|it| *it <= index)).map(|it| &self.trace.steps[*it])
     }
 
-    /// Whether an operation can run while another waits. A worker's later connection may only continue its job.
+    /// Whether an operation can run while another waits. A connection that its worker opens later may only
+    /// continue the same job. A later job on the same connection could use another one of a pool.
     fn is_independent(&self, rival: &Operation, held: usize) -> bool {
-        let own = &self.trace.operations[held];
-        rival.route.connection != own.route.connection
-            && (rival.route.worker != own.route.worker || self.connections[&rival.route.connection][0] < held)
+        let (own, route) = (&self.trace.operations[held], rival.route);
+        let pool = &self.pools[&(route.worker, route.service)];
+        match route.connection == own.route.connection {
+            true => pool.len() > 1 && rival.at.since(own.end()) > LATE_LEAD && (own.transaction.is_none() || rival.transaction != own.transaction),
+            false => route.worker != own.route.worker || pool[&route.connection] < own.at,
+        }
     }
 
     /// The later operations that compete with a change, in order.
@@ -104,7 +115,7 @@ impl<'a> Finder<'a> {
                     let theirs = &operations[index];
                     let [a, b] = [ours, theirs].map(|it| (&it.request.verb, &it.request.program, &it.request.accesses, &it.request.values));
                     let rivalry = match ours.effect == Effect::Read && a == b {
-                        true if self.successor(own) != self.successor(index) => Rivalry::Turning,
+                        true if self.successor(index).is_some_and(|it| Some(it) != self.successor(own)) => Rivalry::Turning,
                         true => Rivalry::Twin,
                         false if ours.writes().chain(theirs.writes()).any(|it| it == resource.1) => Rivalry::Conflict,
                         false => continue,
@@ -117,48 +128,71 @@ impl<'a> Finder<'a> {
         all
     }
 
-    /// How long a change waits for its best rival. For a commit, also how long for a writer and then a reader,
-    /// who sees the two in the wrong order.
-    fn waits(&self, held: usize) -> [Option<(Rivalry, Duration)>; 2] {
+    /// How long a change waits for its best rival. For a commit, also how long for another kind of reader, who
+    /// sees the old data, and for a writer and then a reader, who sees the two in the wrong order.
+    fn waits(&self, held: usize) -> [Option<(Rivalry, Duration)>; 3] {
         let (operations, rivals) = (self.trace.operations, self.rivals(held));
         let wait = |index: usize| operations[index].end().since(operations[held].at);
         let best = rivals.iter().map(|(index, rivalry)| (*rivalry, wait(*index))).filter(|it| it.1 <= MAX_WAIT).min();
-        let mut later = rivals.iter().map(|it| it.0).filter(|_| !operations[held].commits.is_empty());
-        let reader = later.find(|it| self.trace.steps[*it] == self.trace.steps[held]).and_then(|writer| {
-            let (end, connection) = (operations[writer].end(), operations[writer].route.connection);
-            later.find(|it| operations[*it].effect == Effect::Read && operations[*it].at > end && operations[*it].route.connection != connection)
-        });
-        [best, reader.map(|it| (Rivalry::Conflict, wait(it))).filter(|it| it.1 <= MAX_WAIT)]
+        let later = || rivals.iter().filter(|_| !operations[held].commits.is_empty());
+        let reader_after = |time: Time| {
+            let reader = later().find(|(it, rivalry)| *rivalry == Rivalry::Conflict && operations[*it].request.effect == Effect::Read && operations[*it].at > time);
+            reader.map(|(it, rivalry)| (*rivalry, wait(*it))).filter(|it| it.1 <= MAX_WAIT)
+        };
+        let writer = later().find(|it| self.trace.steps[it.0] == self.trace.steps[held]);
+        [best, reader_after(Time::ZERO), writer.and_then(|it| reader_after(operations[it.0].end()))]
     }
 }
 
-/// The races at each change of the work after a time.
-pub(super) fn find(trace: &Trace<'_>, after: Time) -> Vec<Race> {
-    let (finder, phases, mut occurrences) = (Finder::new(trace), trace.phases(), BTreeMap::<_, Vec<_>>::new());
+/// The positions of the requests after a time that are worth holding back, by their step.
+fn candidates<'a>(finder: &Finder<'a>, after: Time) -> BTreeMap<&'a Step, Vec<usize>> {
+    let (trace, mut occurrences) = (finder.trace, BTreeMap::<_, Vec<_>>::new());
+    let phases = trace.phases();
     let mut begun = BTreeSet::new();
-    for (index, (it, step)) in trace.iter().enumerate().filter(|(_, it)| it.0.is_visible()) {
-        // Holding the commit lets the same rivals in. A later change also holds the locks of the earlier ones.
+    for (index, (it, step)) in trace.iter().enumerate().filter(|(_, it)| it.0.is_visible() || it.0.request.is_claim && !it.0.is_denied()) {
+        // The first lock of a transaction is worth holding back only after a read, which then goes stale.
         let is_first = it.is_uncommitted && begun.insert(it.transaction);
-        if !is_first && it.at > after && it.asked.is_some() && !it.route.is_reliable && phases[step] == Phase::Work {
+        let follows_read = || finder.context(index)[1..].iter().any(|own| trace.operations[*own].transaction == it.transaction);
+        if (!is_first || follows_read()) && it.at > after && it.asked.is_some() && !it.route.is_reliable && phases[step] == Phase::Work {
             occurrences.entry(step).or_default().push(index);
         }
     }
-    let mut races = Vec::new();
-    for all in occurrences.values() {
+    occurrences
+}
+
+/// The races at each step of the work after a time.
+pub(super) fn find(trace: &Trace<'_>, after: Time) -> Vec<Race> {
+    let (finder, mut races) = (Finder::new(trace), Vec::new());
+    for all in candidates(&finder, after).values() {
         let waits = Vec::from_iter(all.iter().take(MAX_OCCURRENCES).map(|held| (*held, finder.waits(*held))));
         let best = |kind: usize| waits.iter().filter_map(|(held, waits)| Some((waits[kind]?, *held))).min();
-        races.extend([0, 1].into_iter().filter_map(best).map(|((_, wait), held)| Race { held, wait: wait + wait / 10 + MARGIN }));
+        races.extend((0..3).filter_map(best).map(|((_, wait), held)| Race { held, wait: wait + MARGIN }));
     }
     races.sort_by_key(|it| (trace.operations[it.held].commits.is_empty(), it.held));
+    races.dedup();
     races
 }
 
-/// The delays that bring those races about. One that would outlast a lease is left to the pauses.
+impl Race {
+    /// The delay that brings it about. One that would outlast a lease is left to the pauses.
+    fn fault(self, application: &Application, survey: &Survey, trace: &Trace<'_>) -> Option<Fault> {
+        let target = Target::new(trace.operations[self.held].asked.as_ref()?, &trace.steps[self.held]);
+        let size = ticks(self.wait * 2).min(survey.lease.map_or(MAX_SIZE, |lease| lease - 1));
+        let fault = target.fault(application, Action::Delay(size)).filter(|it| it.action.size() >= ticks(self.wait))?;
+        Some(Fault { is_race: true, ..fault })
+    }
+}
+
 pub(super) fn faults(application: &Application, survey: &Survey, trace: &Trace<'_>, after: Time) -> Vec<Fault> {
-    let fault = |Race { held, wait }| {
-        let target = Target::new(trace.operations[held].asked.as_ref()?, &trace.steps[held]);
-        let fault = target.fault(application, Action::Delay(ticks(wait)))?;
-        Some(Fault { is_race: true, ..fault }).filter(|it| it.action.size() == ticks(wait))
-    };
-    find(trace, after).into_iter().filter(|it| survey.lease.is_none_or(|lease| ticks(it.wait) < lease)).filter_map(fault).collect()
+    find(trace, after).into_iter().filter_map(|it| it.fault(application, survey, trace)).collect()
+}
+
+/// The nearest race at every occurrence of the step of a fault in the survey.
+pub(super) fn repetitions(application: &Application, survey: &Survey, fault: &Fault) -> Vec<Fault> {
+    let trace = survey.trace(&survey.history);
+    let finder = Finder::new(&trace);
+    let is_met = |it: &usize| trace.operations[*it].asked.as_ref().is_some_and(|it| fault.meets(it));
+    let alike = candidates(&finder, survey.history.start).into_values().find(|all| all.iter().any(is_met));
+    let race = |held| Some(Race { held, wait: finder.waits(held).into_iter().flatten().map(|it| it.1).min()? + MARGIN });
+    alike.into_iter().flatten().take(MAX_OCCURRENCES).filter_map(race).filter_map(|it| it.fault(application, survey, &trace)).collect()
 }

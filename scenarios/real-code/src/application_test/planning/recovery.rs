@@ -1,10 +1,10 @@
 //! Adds a further fault to a standard case, where its run has gone beyond all earlier ones.
 //!
-//! A run can be the first to reach a point, to reconnect, to depend on a worker's copy, or to have two
-//! holders of a lock.
+//! A run can be the first to reach a point, to reconnect, to depend on a worker's copy, to have two
+//! holders of a lock, or to fail a check for a while.
 
 use super::faults::Target;
-use super::points::{Key, Trace, distinct_crashes};
+use super::points::{Key, Trace, one_per_transaction};
 use super::races;
 use super::survey::Survey;
 use crate::application_test::description::application::Application;
@@ -19,6 +19,9 @@ use std::time::Duration;
 /// How many of the requests with which the workers reconnect get the same fault again.
 const RECONNECTION_POINTS: usize = 3;
 
+/// At how many occurrences of its step a race is repeated, if it has done damage for a while.
+const RACE_REPETITIONS: usize = 16;
+
 /// How long a restarted server hangs before it fails again. Most clients have reconnected by then.
 const HANG: Ticks = 3 * SECOND;
 
@@ -31,6 +34,7 @@ pub(crate) struct Recovery {
     /// for the clock, and the request that had stopped.
     passed_on: BTreeSet<(usize, &'static str, bool, Step)>,
     has_raced_holders: bool,
+    has_repeated_race: bool,
 }
 
 /// The further cases of a run.
@@ -70,31 +74,40 @@ impl Recovery {
         let mut regular = of_some.clone();
         regular.retain(|(worker, step), _| copies(application, *worker).all(|copy| of_some.contains_key(&(copy, step.clone()))));
         let known = survey.histories().flat_map(|it| survey.trace(it).points(Time::ZERO)).map(|it| it.key).collect();
-        Self { known, regular, passed_on: BTreeSet::new(), has_raced_holders: false }
+        Self { known, regular, passed_on: BTreeSet::new(), has_raced_holders: false, has_repeated_race: false }
     }
 
     pub(crate) fn sequels(&mut self, application: &Application, survey: &Survey, run: &Run, anomalies: &[Anomaly]) -> Sequels {
         let Some(last) = run.case.faults.last() else { return Sequels::default() };
         let trace = survey.trace(&run.history);
-        let mut essential = reconnections(application, run, &trace);
-        essential.extend(self.for_rescuer(application, run, &trace).map(|it| vec![it]));
+        let extended = |more: Vec<Fault>| run.case.with_faults([run.case.faults.clone(), more].concat());
+        let needs_aim = application.file.progress.is_some();
+        let aimed = |fault: Fault| Case { needs_aim: needs_aim && fault.start() > run.history.healed, ..extended(vec![fault]) };
+        let mut essential = Vec::from_iter(reconnections(application, run, &trace).into_iter().map(extended));
+        essential.extend(self.for_rescuer(application, run, &trace).map(|it| extended(vec![it])));
         if let Some(Anomaly::TwoHolders(_, second)) = anomalies.first()
             && !std::mem::replace(&mut self.has_raced_holders, true)
         {
             let races = races::faults(application, survey, &trace, trace.operations[*second].end().max(last.end()));
-            essential.extend(races.into_iter().filter(|it| precedes_checks(&run.history, it.start())).map(|it| vec![it]));
+            essential.extend(races.into_iter().map(|it| Case { needs_aim: true, ..aimed(it) }));
+        }
+        // Later work may have overwritten the damage. That is luck, which another occurrence may not have.
+        if run.case.checks_early && !run.history.forgiven.is_empty() && !std::mem::replace(&mut self.has_repeated_race, true) {
+            let base = Case { settle_ms: SECOND, ..survey.base.clone() };
+            let races = races::repetitions(application, survey, last).into_iter().take(RACE_REPETITIONS);
+            essential.extend(races.map(|it| base.with_faults(vec![it])));
         }
         let mut points = trace.points(Time(last.sent_ns + 2));
         points.retain(|it| precedes_checks(&run.history, it.operation.end()) && self.known.insert(it.key.clone()));
         let points = Vec::from_iter(&points);
-        let crashes = distinct_crashes(&points).into_iter().filter(|it| it.operation.is_visible());
+        let crashes = one_per_transaction(&points).into_iter().filter(|it| it.operation.is_visible());
         let crashes = crashes.filter_map(|it| it.after(application, Action::Crash));
         let resets = points.iter().filter(|it| !it.operation.is_uncommitted).filter_map(|it| it.after(application, Action::Reset));
-        let cases = |all: Vec<Vec<Fault>>| {
-            let cases = all.into_iter().map(|more| run.case.with_faults([run.case.faults.clone(), more].concat()));
-            cases.filter(|it| it.faults.len() <= MAX_FAULTS && it.is_tolerated(application)).collect()
-        };
-        Sequels { essential: cases(essential), at_points: cases(crashes.chain(resets).map(|it| vec![it]).collect()) }
+        let mut sequels = Sequels { essential, at_points: crashes.chain(resets).map(aimed).collect() };
+        for cases in [&mut sequels.essential, &mut sequels.at_points] {
+            cases.retain(|it| it.faults.len() <= MAX_FAULTS && it.is_tolerated(application));
+        }
+        sequels
     }
 
     /// If a worker runs on but has stopped a regular request, a copy hides that from the checks. That copy

@@ -1,7 +1,7 @@
 //! The standard cases with one fault, at the points of the survey.
 
 use super::faults::{all_faults, is_distinct, place};
-use super::points::{Phase, Point, distinct_crashes, transaction_ends};
+use super::points::{Phase, Point, one_per_transaction, transaction_ends};
 use super::survey::Survey;
 use super::tier::{Planned, Tier};
 use super::{long, races, waits};
@@ -10,7 +10,11 @@ use crate::application_test::observation::{Effect, Party};
 use crate::application_test::running::{Case, Fault, QUICK_RESTART};
 use crate::campaign::fault::{Action, Server};
 use crate::campaign::tally::step_claim;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The standard cases of the start-up may take this many of the engine's steps, but are never fewer than this.
+const START_UP_STEPS: u64 = 600_000;
+const MIN_START_UP_CASES: usize = 12;
 
 pub(crate) struct Standard {
     pub(crate) cases: Vec<Planned>,
@@ -21,13 +25,16 @@ pub(crate) struct Standard {
     /// Completes the sentence "The standard cases ...".
     pub(crate) claim: Option<String>,
     /// What has been left out because of its cost.
-    pub(crate) omission: Option<String>,
+    pub(crate) omissions: Vec<String>,
+    /// The cases that directly follow the standard ones.
+    pub(crate) deferred: Vec<Case>,
 }
 
 struct Planner<'a> {
     application: &'a Application,
     survey: &'a Survey,
     cases: Vec<Planned>,
+    deferred: Vec<Case>,
     seen: BTreeSet<(std::time::Duration, (u64, usize, usize, Action, u64))>,
     /// The position of the next fault at a step.
     position: usize,
@@ -42,23 +49,25 @@ impl Standard {
         let trace = survey.trace(&survey.history);
         let points = trace.points(survey.history.start);
         let [work, start_up, heartbeats] = [Phase::Work, Phase::StartUp, Phase::Heartbeat].map(|it| in_phase(&points, it));
-        let mut planner = Planner { application, survey, cases: Vec::new(), seen: BTreeSet::new(), position: 0 };
+        let work = one_per_transaction(&work);
+        let mut planner = Planner { application, survey, cases: Vec::new(), deferred: Vec::new(), seen: BTreeSet::new(), position: 0 };
         let (base, pause) = (&survey.base, Action::Pause(survey.sizes[0]));
-        planner.at_steps(Tier::Crashes, base, &distinct_crashes(&work), Action::Crash);
-        planner.add(Tier::Races, base, races::faults(application, survey, &trace, survey.history.start));
+        planner.at_steps(Tier::Crashes, base, &work, Action::Crash);
+        planner.add(Tier::Races, &Case { checks_early: true, ..base.clone() }, races::faults(application, survey, &trace, survey.history.start));
         planner.at_steps(Tier::Resets, base, &work, Action::Reset);
         planner.at_steps(Tier::Pauses, base, &work, pause);
         let kinds = planner.cases.iter().flat_map(|it| &it.case.faults).filter(|it| !it.is_race);
         let mut kinds = Vec::from_iter(kinds.map(|it| it.action.kind()));
         kinds.dedup();
         planner.others(&work, &points);
-        let mut early = planner.start_up(base, &start_up);
+        let mut early = Vec::from_iter(transaction_ends(&start_up).into_iter().map(|it| (base, it.clone())));
         if let Some((case, history)) = &survey.start_up {
             let mut cold = survey.trace(history).points(history.start);
             cold.retain(|own| points.iter().all(|it| it.key.step != own.key.step));
-            early += planner.start_up(case, &Vec::from_iter(&cold));
+            early.splice(..0, transaction_ends(&Vec::from_iter(&cold)).into_iter().map(|it| (case, it.clone())));
             planner.add(Tier::StartUp, case, waits::late_boots(application, survey, history));
         }
+        planner.start_up(&early);
         for action in [Action::Crash, Action::Reset, pause] {
             planner.at_steps(Tier::Heartbeats, base, &transaction_ends(&heartbeats), action);
         }
@@ -67,13 +76,16 @@ impl Standard {
         planner.cases.extend(beyond_leases.into_iter().map(|case| Tier::Long.plan(case)));
         planner.other_kinds();
         planner.cases.sort_by_key(|it| it.tier);
+        let deferral = Some(planner.deferred.len()).filter(|it| *it > 0);
+        let deferral = deferral.map(|count| format!("The start-up is long, so {count} of its faults are not among the standard cases."));
         Self {
             cases: planner.cases,
             claim: step_claim(&kinds, "worker", work.len()).map(|claim| claim + " of the work"),
             work: work.iter().map(|it| it.key.step.name.clone()).collect(),
-            start_up: early,
+            start_up: early.len(),
             heartbeats: heartbeats.len(),
-            omission,
+            omissions: omission.into_iter().chain(deferral).collect(),
+            deferred: planner.deferred,
         }
     }
 }
@@ -87,26 +99,43 @@ impl Planner<'_> {
         }
     }
 
+    fn at_step(&mut self, tier: Tier, base: &Case, point: &Point<'_>, action: Action) {
+        let (mut fault, known) = (point.after(self.application, action), self.cases.len());
+        fault.iter_mut().flat_map(|it| &mut it.site).for_each(|site| site.position = Some((action.kind(), self.position)));
+        self.add(tier, base, fault);
+        self.position += self.cases.len() - known;
+    }
+
     /// Adds one kind of fault after each point. Neighbours get consecutive positions.
     fn at_steps(&mut self, tier: Tier, base: &Case, points: &[&Point<'_>], action: Action) {
         for role in points.chunk_by(|a, b| a.key.step.role == b.key.step.role) {
-            for mut fault in role.iter().filter_map(|it| it.after(self.application, action)) {
-                fault.site.iter_mut().for_each(|site| site.position = Some((action.kind(), self.position)));
-                let count = self.cases.len();
-                self.add(tier, base, [fault]);
-                self.position += self.cases.len() - count;
-            }
+            role.iter().for_each(|point| self.at_step(tier, base, point, action));
             self.position += 1;
         }
     }
 
-    /// Adds a reset for each transaction, and a crash for each that changes something. Returns their number.
-    fn start_up(&mut self, base: &Case, points: &[&Point<'_>]) -> usize {
-        let ends = transaction_ends(points);
-        let changes = Vec::from_iter(ends.iter().copied().filter(|it| it.operation.is_visible()));
-        self.at_steps(Tier::StartUp, base, &changes, Action::Crash);
-        self.at_steps(Tier::StartUp, base, &ends, Action::Reset);
-        ends.len()
+    /// Adds a reset for each transaction, and a crash for each that changes something. If they are too many,
+    /// the first of each verb on each table are kept, and changes of the schema come last.
+    fn start_up(&mut self, points: &[(&Case, Point<'_>)]) {
+        let (mut ranked, mut counts) = (Vec::new(), BTreeMap::<_, usize>::new());
+        for action in [Action::Crash, Action::Reset] {
+            for (base, point) in points.iter().filter(|it| action == Action::Reset || it.1.operation.is_visible()) {
+                let (operation, known) = (point.operation, self.cases.len());
+                self.at_step(Tier::StartUp, base, point, action);
+                let table = operation.accesses().next().filter(|_| !operation.changes_schema()).map(|it| &it.name);
+                let count = counts.entry((action, &operation.request.verb, table)).or_default();
+                *count += 1;
+                let is_repeated_change = action == Action::Reset && operation.is_visible();
+                ranked.extend(self.cases.drain(known..).map(|it| ((*count, is_repeated_change, operation.changes_schema()), it)));
+            }
+            self.position += 1;
+        }
+        let mut order = Vec::from_iter(0..ranked.len());
+        order.sort_by_key(|it| ranked[*it].0);
+        let affordable = (START_UP_STEPS / self.survey.steps_of_cold_run().max(1)) as usize;
+        let later = order.split_off(affordable.max(MIN_START_UP_CASES).min(order.len()));
+        self.deferred = later.iter().map(|it| ranked[*it].1.case.clone()).collect();
+        self.cases.extend(ranked.into_iter().enumerate().filter(|it| order.contains(&it.0)).map(|it| it.1.1));
     }
 
     fn others(&mut self, work: &[&Point<'_>], all: &[Point<'_>]) {
@@ -117,9 +146,10 @@ impl Planner<'_> {
         self.add(Tier::Others, base, waits::blocked(survey).filter_map(|it| it.fault(application, restart)));
         self.add(Tier::Others, base, waits::late_starts(application, survey));
         let changes = Vec::from_iter(work.iter().copied().filter(|it| it.operation.is_visible()));
-        self.at_steps(Tier::Others, base, &distinct_crashes(&changes), Action::Stop);
+        self.at_steps(Tier::Others, base, &changes, Action::Stop);
         // The other end of a step is slow or fails, or a failover loses its change.
-        for point in changes.iter().filter(|it| !it.operation.is_uncommitted) {
+        let calls = all.iter().filter(|it| it.phase == Phase::Heartbeat && it.operation.route.party != Party::Server);
+        for point in changes.iter().copied().chain(calls).filter(|it| !it.operation.is_uncommitted) {
             let faults = match point.operation.route.party {
                 Party::Server if point.operation.effect == Effect::Change => {
                     [point.before(application, Action::IsolateServer(Server::Leader, size)), None]

@@ -218,6 +218,14 @@ impl Survey {
         self.start_up.iter().map(|it| &it.1).chain([&self.history])
     }
 
+    /// Estimates the cost of a run without a warm-up, in which a worker starts a second time.
+    pub(super) fn steps_of_cold_run(&self) -> u64 {
+        let Some(cold) = self.histories().next() else { return 0 };
+        let work = cold.operations().iter().find(|it| self.focus.covers(it) && !it.changes_schema());
+        let start_up = work.map_or(0, |it| it.engine_steps.saturating_sub(cold.load_steps));
+        2 * start_up + self.steps_per_second() * u64::from((self.base.length_ms + self.base.settle_ms) / SECOND)
+    }
+
     pub(super) fn steps_per_second(&self) -> u64 {
         self.history.steps / self.history.end.since(self.history.start).as_secs().max(1)
     }

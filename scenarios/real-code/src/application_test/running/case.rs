@@ -59,12 +59,18 @@ pub(crate) struct Case {
     /// The labels of the changes that go on for as long as a run without faults does.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) recurring: Vec<String>,
+    /// Whether the invariants also run just after the faults, to see damage that later work overwrites.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) checks_early: bool,
     /// How many copies answer each `url` invariant without faults, if that is more than one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) answering: BTreeMap<String, usize>,
     /// Whether it stands for the search for rare jobs, and not for a run.
     #[serde(skip)]
     pub(crate) looks_ahead: bool,
+    /// Whether its last fault comes from a run in which a check had shifted the messages, and must find its own.
+    #[serde(skip)]
+    pub(crate) needs_aim: bool,
     /// In order of time.
     pub(crate) faults: Vec<Fault>,
 }

@@ -40,7 +40,7 @@ pub(crate) struct History {
     pub(crate) held_at: Time,
     /// Whether an invariant failed, and held a moment later.
     pub(crate) has_flickered: bool,
-    /// The invariants that have held only at a later attempt, with the time until their last failure.
+    /// The checks of data that have failed for a while, with the time from their first failure to their last.
     pub(crate) forgiven: BTreeMap<String, Duration>,
     /// How many copies have answered each `url` invariant, if a survey has asked them all.
     pub(crate) answering: BTreeMap<String, usize>,

@@ -86,14 +86,19 @@ impl<'a> Runner<'a> {
             }
             None => self.load(conditions, case)?,
         };
-        match driver.run(case, mode) {
+        let t0 = std::time::Instant::now(); let r0 = driver.run(case, mode); if std::env::var("LLD").is_ok() { let h = &driver.history; eprintln!("DBG {:?} w{} steps {} load {} ops {} end {} settle {} {:?}", t0.elapsed(), case.warm_up_ms, h.steps, h.load_steps, h.operations().len(), h.end, case.settle_ms, Vec::from_iter(case.faults.iter().map(|f| (f.action, f.sent_ns / 1000000, f.site.as_ref().map(|s| &s.step))))); } //DBG
+        match r0 {
             Ok(()) => Ok(driver.history),
             Err(error) => Err(self.keep(case, driver.history, error)),
         }
     }
 
     /// Runs a case with all its checks.
-    pub(crate) fn run(&mut self, case: Case) -> Result<Run, RealError> {
+    pub(crate) fn run(&mut self, mut case: Case) -> Result<Run, RealError> {
+        if std::mem::take(&mut case.needs_aim) {
+            let last = case.faults.len().saturating_sub(1);
+            case = self.aim(case, last)?;
+        }
         self.run_in(case, Mode::Full).and_then(|run| self.recheck(run))
     }
 

@@ -59,9 +59,9 @@ impl ApplicationArtifact {
             vec![runner.aim(case.clone(), 0)?, runner.aim(case.with_faults(faults.collect()), 0)?];
         let is_alike =
             |new: &Fault| case.faults.iter().any(|old| (old.action.kind(), old.is_race) == (new.action.kind(), new.is_race));
-        let standard = Standard::plan(application, &survey).cases;
+        let Standard { cases: standard, deferred, .. } = Standard::plan(application, &survey);
         let others = enumerated(application, &survey, &standard);
-        let singles = standard.into_iter().map(|it| it.case).chain(others);
+        let singles = standard.into_iter().map(|it| it.case).chain(deferred).chain(others);
         cases.extend(singles.filter(|case| case.faults.iter().all(is_alike)).take(NEARBY_RUNS));
         cases.iter_mut().for_each(|case| case.extra_attempts = MAX_EXTRA_ATTEMPTS);
         let mut first = None;

@@ -6,7 +6,6 @@ use crate::application_test::description::application::{Application, failure};
 use crate::application_test::checking::catalogue;
 use crate::application_test::checking::outcome::Verdict;
 use crate::application_test::description::config::{PROGRESS, RECOVERY};
-use crate::application_test::description::invariant::Test;
 use crate::application_test::observation::{Anomaly, anomalies};
 use crate::application_test::planning::{Recovery, Search, Standard, Survey, Tier, baseline, diagnose, enumerated, longer_outage, unsurveyed_work};
 use crate::application_test::reporting::artifact::ApplicationArtifact;
@@ -69,8 +68,8 @@ pub fn test(
         let (plan, mut report) = (plan(&mut tester, budget.options), empty_report(application));
         // A worker has failed to start, or has kept the run from going on.
         let failed = tester.runner.unfinished.take().filter(|_| !budget.is_interrupted()).map(|it| tester.describe_failure(&it));
-        let replay = failed.and_then(|(finding, artifact)| observer.save_note(&report, &finding, &artifact));
-        let see = replay.map(|it| format!("\n`{it}` repeats the run, and that directory has the whole log of each worker"));
+        let replay = failed.and_then(|(finding, artifact)| observer.save_note(&stamp(report.clone(), budget), &finding, &artifact));
+        let see = replay.map(|it| format!("; to repeat the run, use `{it}`, whose directory has the whole log of each worker"));
         match plan {
             Ok(Ok(plan)) => {
                 let knowledge = tester.knowledge.clone();
@@ -113,7 +112,8 @@ fn plan<'a>(tester: &mut Tester<'a>, options: &TestOptions) -> Result<Result<Pla
     if !survey.has_ended && application.file.duration.or(application.file.warm_up).is_none() {
         jobs.push(standard_job(Tier::RareJobs, Case { looks_ahead: true, ..Case::first(options.seed) }));
     }
-    jobs.extend(enumerated(application, &survey, &standard.cases).into_iter().map(|it| Source::Enumerated.job(it)));
+    let others = standard.deferred.iter().cloned().chain(enumerated(application, &survey, &standard.cases));
+    jobs.extend(others.map(|it| Source::Enumerated.job(it)));
     let knowledge = Arc::new(Knowledge { standard: standard.cases.iter().map(|it| it.case.clone()).collect(), survey });
     let survey = &knowledge.survey;
     let workload = Workers {
@@ -122,7 +122,7 @@ fn plan<'a>(tester: &mut Tester<'a>, options: &TestOptions) -> Result<Result<Pla
         recovery: Recovery::new(application, survey),
         recovery_cases: standard.work.len().max(MIN_RECOVERY_CASES),
         progress: Progress::new(&standard),
-        omissions: standard.omission.into_iter().collect(),
+        omissions: standard.omissions.into_iter().collect(),
         leader_changes: 0,
         has_failed_check: false,
         fails_without_faults: false,
@@ -195,8 +195,7 @@ impl Workers<'_> {
             });
         }
         for invariant in self.application.file.invariants.iter().filter(|it| it.always.is_none()) {
-            if let Some(length) = run.history.forgiven.get(&invariant.name).filter(|it| !it.is_zero())
-                && matches!(invariant.test, Test::Command(_) | Test::NoRows(_))
+            if let Some(length) = run.history.forgiven.get(&invariant.name)
                 && self.forgiven.insert(invariant.name.clone())
             {
                 tally.warn(format!(

@@ -42,9 +42,3 @@ pub(crate) fn effect(request: &str, reply: &str) -> Option<Effect> {
     let applies = is_amqp(own) && (request == CONTROL || is_amqp(request));
     applies.then(|| own.split("; ").filter_map(method_effect).min())?
 }
-
-/// Whether a request has a change that no reply concludes.
-pub(crate) fn is_unanswered(request: &str) -> bool {
-    let is_one = |text: &str| text.split(' ').next().is_some_and(|it| UNANSWERED.contains(&it));
-    effect(request, "").is_some() && request.split("; ").any(is_one)
-}

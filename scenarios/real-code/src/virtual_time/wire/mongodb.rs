@@ -31,7 +31,7 @@ pub(super) fn is_request(bytes: &[u8]) -> bool {
     answers == Some(0) && matches!(input.little(4), Some(QUERY | MESSAGE))
 }
 
-/// The names and values of the fields of a message that are not documents, in order.
+/// The names and values of all fields of a message, in order. The value of a document is empty.
 type Scalars = Vec<(String, String)>;
 
 pub(super) fn next(sender: Sender, input: &mut Reader<'_>, frames: &mut Vec<Frame>) -> Decoded {
@@ -102,10 +102,10 @@ fn sized<'a>(input: &mut Reader<'a>) -> Option<Reader<'a>> {
 fn document(input: &mut Reader<'_>, depth: usize, is_array: bool, scalars: &mut Scalars) -> Option<String> {
     let (mut body, mut fields) = (sized(input).filter(|_| depth < MAX_DEPTH)?, Vec::new());
     while let kind @ 1.. = body.byte()? {
+        let place = scalars.len();
         let (name, value) = (body.string()?, element(kind, &mut body, depth, scalars)?);
-        if !matches!(kind, 3 | 4) {
-            scalars.push((name.clone(), value.trim_matches('"').to_owned()));
-        }
+        let scalar = if matches!(kind, 3 | 4) { "" } else { value.trim_matches('"') };
+        scalars.insert(place, (name.clone(), scalar.to_owned()));
         if is_array {
             fields.push(value);
         } else if depth > 0 || !BOOKKEEPING.contains(&&*name) {

@@ -17,12 +17,18 @@ fn check(writes: &[(Sender, &[u8], &str)]) {
     }
 }
 
+/// The writes of a connection: whether each is from the client, its bytes and its text.
+type Capture = Vec<(bool, Vec<u8>, &'static str)>;
+
 /// Each capture is one connection between a real client and its server: etcdctl, PyMongo, MySQL
 /// Connector/Python, nats-py, pymemcache, python-binary-memcached, asyncpg, Psycopg, Pika, and an
 /// HTTP client of Consul. A line with the direction and the bytes of a write is followed by its text.
-#[test]
-fn captured_traffic_is_decoded() {
-    for capture in [
+pub(crate) fn captures() -> [Capture; 10] {
+    let write = |lines: &[&'static str]| {
+        let (arrow, bytes) = lines[0].split_once(' ').unwrap();
+        (arrow == ">", BASE64_STANDARD.decode(bytes).unwrap(), lines[1].trim_start())
+    };
+    [
         include_str!("captures/amqp.txt"),
         include_str!("captures/consul-gzip.txt"),
         include_str!("captures/etcd.txt"),
@@ -33,14 +39,18 @@ fn captured_traffic_is_decoded() {
         include_str!("captures/nats.txt"),
         include_str!("captures/postgres-asyncpg.txt"),
         include_str!("captures/postgres-psycopg.txt"),
-    ] {
+    ]
+    .map(|capture| Vec::from_iter(capture.lines()).chunks(2).map(write).collect())
+}
+
+#[test]
+fn captured_traffic_is_decoded() {
+    for capture in captures() {
         let (mut decoder, mut scripts) = (Decoder::default(), Scripts::default());
-        for write in Vec::from_iter(capture.lines()).chunks(2) {
-            let (arrow, bytes) = write[0].split_once(' ').unwrap();
-            let sender = if arrow == ">" { Client } else { Server };
-            let bytes = BASE64_STANDARD.decode(bytes).unwrap();
+        for (is_request, bytes, text) in capture {
+            let sender = if is_request { Client } else { Server };
             let mut bytewise = decoder.clone();
-            assert_eq!(decoder.render(sender, &bytes, &mut scripts), write[1].trim_start());
+            assert_eq!(decoder.render(sender, &bytes, &mut scripts), text);
             // However a write is split, its last part leaves the same bytes undecoded.
             if !matches!(bytewise.protocol, Protocol::Unknown) {
                 bytes.chunks(1).for_each(|it| _ = bytewise.render(sender, it, &mut scripts));

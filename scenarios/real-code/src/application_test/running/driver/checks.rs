@@ -20,6 +20,9 @@ use std::time::Duration;
 /// The delay before the second attempt of a check, which is no multiple of a usual period.
 const RETRY_DELAY: Duration = Duration::from_millis(371);
 
+/// The time before each of the two early checks.
+const EARLY_INTERVAL: Duration = Duration::from_secs(1);
+
 /// How often [`Mode::Sample`] runs each invariant.
 const SAMPLES: u32 = 8;
 
@@ -104,6 +107,9 @@ impl Driver<'_> {
             self.advance_with_checks(watch, self.rounded(healed))?;
         }
         let (counted, before) = (self.now(), self.count()?);
+        if self.case.checks_early && self.now() > start + duration(self.case.length_ms) {
+            self.check_early(watch)?;
+        }
         let lost: Duration = self.case.faults.iter().map(Fault::outage).sum();
         let settled = if self.case.takes_shortcuts { counted } else { healed };
         let end = (settled + duration(self.case.settle_ms))
@@ -124,6 +130,19 @@ impl Driver<'_> {
         if any_holds && !self.case.faults.is_empty() && self.await_recurring_work()? {
             self.check_invariants(&times)?;
         }
+        Ok(())
+    }
+
+    /// Records the checks of data that fail twice in a row. That is no violation yet.
+    fn check_early(&mut self, watch: &mut Watch<'_>) -> Result<(), RealError> {
+        let mut failing = Vec::from_iter(self.application.file.invariants.iter().filter(|it| it.may_forgive()));
+        for _ in 0..2 {
+            self.advance_with_checks(watch, self.now() + EARLY_INTERVAL)?;
+            for invariant in std::mem::take(&mut failing) {
+                failing.extend(matches!(self.check(invariant)?, Verdict::Violated(_)).then_some(invariant));
+            }
+        }
+        self.history.forgiven.extend(failing.into_iter().map(|it| (it.name.clone(), EARLY_INTERVAL)));
         Ok(())
     }
 
@@ -161,7 +180,8 @@ impl Driver<'_> {
                 let new = self.check(invariant)?;
                 if matches!(verdict, Verdict::Violated(_)) && new == Verdict::Held {
                     self.history.has_flickered |= *time == RETRY_DELAY;
-                    self.history.forgiven.insert(invariant.name.clone(), previous);
+                    let is_long = invariant.may_forgive() && !previous.is_zero();
+                    self.history.forgiven.extend(is_long.then(|| (invariant.name.clone(), previous)));
                 }
                 if std::mem::discriminant(&new) != std::mem::discriminant(verdict) {
                     (*at, *verdict) = (self.now(), new);
