@@ -17,7 +17,7 @@ use std::path::Path;
 
 const HEADER: &str = "\
 # Edit this file, and run it with `locklab run FILE --adapter DIR`, where DIR has the app.toml.
-# A fault strikes the message of its `request` or `reply` that is closest to the time `near`. A `#` is any value.
+# A fault hits the message of its `request` or `reply` that is closest to the time `near`. A `#` is any value.
 # `locklab replay` runs the recorded application-case.json instead.
 ";
 

@@ -30,7 +30,7 @@ fn an_hourly_job_is_tested_although_the_check_reads_a_heartbeat() {
 
 #[test]
 fn a_daily_job_that_no_run_reaches_is_inconclusive() {
-    let doubt = "a rare job changes what the checks read (`POST charge";
+    let doubt = "a rare job changes what the checks read (`POST /charge";
     project(86_400, "bash http.sh POST /charge").expect(TEST, 3, &[doubt]);
 }
 

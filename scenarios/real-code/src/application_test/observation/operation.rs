@@ -68,6 +68,12 @@ impl Operation {
         self.accesses().filter(|it| it.is_write && self.effect == Effect::Change).map(|it| &*it.name)
     }
 
+    /// Whether it asks exactly what a read has asked. Waiting for a lock on rows is not such a read.
+    pub(crate) fn repeats_read(&self, read: &Self) -> bool {
+        let [own, other] = [self, read].map(|it| (it.route.service, &it.request.verb, &it.request.program, &it.request.accesses, &it.request.values));
+        read.effect == Effect::Read && !read.request.is_claim && own == other
+    }
+
     /// A resource that both use.
     pub(crate) fn shared_with(&self, other: &Self) -> Option<&str> {
         let is_shared = |own: &&Access| other.accesses().any(|it| it.name == own.name);

@@ -27,6 +27,9 @@ const MARGIN: Duration = Duration::from_millis(5);
 const MAX_OCCURRENCES: usize = 128;
 const MAX_USES: usize = 48;
 
+/// At how many occurrences of its step a request waits as long as it may, after it has missed its rival.
+const LONG_WAITS: usize = 3;
+
 /// How a rival is related to a request. The first is the most promising.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Rivalry {
@@ -113,8 +116,7 @@ impl<'a> Finder<'a> {
                 let uses = self.uses.get(&resource).map_or(&[][..], |all| &all[all.partition_point(|it| *it <= held)..]);
                 for &index in uses.iter().take(MAX_USES).filter(|it| self.is_independent(&operations[**it], held)) {
                     let theirs = &operations[index];
-                    let [a, b] = [ours, theirs].map(|it| (&it.request.verb, &it.request.program, &it.request.accesses, &it.request.values));
-                    let rivalry = match ours.effect == Effect::Read && a == b {
+                    let rivalry = match theirs.repeats_read(ours) {
                         true if self.successor(index).is_some_and(|it| Some(it) != self.successor(own)) => Rivalry::Turning,
                         true => Rivalry::Twin,
                         false if ours.writes().chain(theirs.writes()).any(|it| it == resource.1) => Rivalry::Conflict,
@@ -187,12 +189,55 @@ pub(super) fn faults(application: &Application, survey: &Survey, trace: &Trace<'
     find(trace, after).into_iter().filter_map(|it| it.fault(application, survey, trace)).collect()
 }
 
-/// The nearest race at every occurrence of the step of a fault in the survey.
-pub(super) fn repetitions(application: &Application, survey: &Survey, fault: &Fault) -> Vec<Fault> {
+/// A race at each occurrence of the step of a fault in the survey, with the rival that `choose` selects.
+fn at_occurrences(
+    application: &Application,
+    survey: &Survey,
+    fault: &Fault,
+    choose: impl Fn([Option<(Rivalry, Duration)>; 3]) -> Option<(Rivalry, Duration)>,
+) -> Vec<(Rivalry, Fault)> {
     let trace = survey.trace(&survey.history);
     let finder = Finder::new(&trace);
     let is_met = |it: &usize| trace.operations[*it].asked.as_ref().is_some_and(|it| fault.meets(it));
     let alike = candidates(&finder, survey.history.start).into_values().find(|all| all.iter().any(is_met));
-    let race = |held| Some(Race { held, wait: finder.waits(held).into_iter().flatten().map(|it| it.1).min()? + MARGIN });
-    alike.into_iter().flatten().take(MAX_OCCURRENCES).filter_map(race).filter_map(|it| it.fault(application, survey, &trace)).collect()
+    let race = |held| {
+        let (rivalry, wait) = choose(finder.waits(held))?;
+        Some((rivalry, Race { held, wait: wait + MARGIN }.fault(application, survey, &trace)?))
+    };
+    alike.into_iter().flatten().take(MAX_OCCURRENCES).filter_map(race).collect()
+}
+
+/// The nearest race at each occurrence of the step of a fault.
+pub(super) fn repetitions(application: &Application, survey: &Survey, fault: &Fault) -> Vec<Fault> {
+    let nearest = |all: [Option<(Rivalry, Duration)>; 3]| all.into_iter().flatten().min_by_key(|it| it.1);
+    at_occurrences(application, survey, fault, nearest).into_iter().map(|it| it.1).collect()
+}
+
+/// Further attempts at a race whose run has missed the rival. Holding a request back can change what a client
+/// asks next. The request then waits as long as it may, and that run shows when a rival really comes.
+pub(super) fn retries(application: &Application, survey: &Survey, run: &[Operation], fault: &Fault) -> Option<Vec<Fault>> {
+    // In the run, the request may never arrive.
+    let trace = &survey.trace(&survey.history);
+    let operations = trace.operations;
+    let held = operations.iter().position(|it| it.asked.as_ref().is_some_and(|it| fault.meets(it)))?;
+    let context = Vec::from_iter(Finder::new(trace).context(held).into_iter().skip(1).map(|it| &operations[it]));
+    // A request that holds locks would keep its rivals out.
+    if context.iter().any(|it| it.is_visible() || it.request.is_claim) {
+        return None;
+    }
+    let own = &operations[held];
+    let is_twin = |it: &&Operation| it.at > own.at && context.iter().any(|read| it.repeats_read(read));
+    let wait = ticks(run.iter().find(is_twin)?.end().since(own.at) + MARGIN);
+    let longest = ticks(MAX_WAIT).min(survey.lease.map_or(MAX_SIZE, |lease| lease - 1)).min(fault.limit(application)?);
+    let resized = |fault: &Fault, size| Fault { action: Action::Delay(size), ..fault.clone() };
+    match fault.action.size() {
+        size if size == longest => (wait < size).then(|| vec![resized(fault, wait)]),
+        size if size < wait => {
+            let mut best = at_occurrences(application, survey, fault, |all| all[0]);
+            best.retain(|it| it.0 < Rivalry::Conflict);
+            best.sort_by_key(|it| (it.0, it.1.action.size()));
+            Some(best.iter().take(LONG_WAITS).map(|it| resized(&it.1, longest)).collect())
+        }
+        _ => None,
+    }
 }

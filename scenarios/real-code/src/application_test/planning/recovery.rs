@@ -33,6 +33,8 @@ pub(crate) struct Recovery {
     /// The faults that a copy has been given: their number in their case, their kind, whether they wait
     /// for the clock, and the request that had stopped.
     passed_on: BTreeSet<(usize, &'static str, bool, Step)>,
+    /// The time and the delay of each race that has been tried again.
+    retried: BTreeSet<(u64, Action)>,
     has_raced_holders: bool,
     has_repeated_race: bool,
 }
@@ -42,6 +44,8 @@ pub(crate) struct Recovery {
 pub(crate) struct Sequels {
     /// Those that are few, however large the application is.
     pub(crate) essential: Vec<Case>,
+    /// Further attempts at a race.
+    pub(crate) races: Vec<Case>,
     /// Those at new points.
     pub(crate) at_points: Vec<Case>,
 }
@@ -74,7 +78,7 @@ impl Recovery {
         let mut regular = of_some.clone();
         regular.retain(|(worker, step), _| copies(application, *worker).all(|copy| of_some.contains_key(&(copy, step.clone()))));
         let known = survey.histories().flat_map(|it| survey.trace(it).points(Time::ZERO)).map(|it| it.key).collect();
-        Self { known, regular, passed_on: BTreeSet::new(), has_raced_holders: false, has_repeated_race: false }
+        Self { known, regular, passed_on: BTreeSet::new(), retried: BTreeSet::new(), has_raced_holders: false, has_repeated_race: false }
     }
 
     pub(crate) fn sequels(&mut self, application: &Application, survey: &Survey, run: &Run, anomalies: &[Anomaly]) -> Sequels {
@@ -103,7 +107,10 @@ impl Recovery {
         let crashes = one_per_transaction(&points).into_iter().filter(|it| it.operation.is_visible());
         let crashes = crashes.filter_map(|it| it.after(application, Action::Crash));
         let resets = points.iter().filter(|it| !it.operation.is_uncommitted).filter_map(|it| it.after(application, Action::Reset));
-        let mut sequels = Sequels { essential, at_points: crashes.chain(resets).map(aimed).collect() };
+        let retries = run.case.checks_early.then(|| races::retries(application, survey, trace.operations, last)).flatten();
+        let retries = retries.into_iter().flatten().filter(|it| self.retried.insert((it.sent_ns, it.action)));
+        let races = retries.map(|it| run.case.with_faults(vec![it])).collect();
+        let mut sequels = Sequels { essential, races, at_points: crashes.chain(resets).map(aimed).collect() };
         for cases in [&mut sequels.essential, &mut sequels.at_points] {
             cases.retain(|it| it.faults.len() <= MAX_FAULTS && it.is_tolerated(application));
         }

@@ -143,8 +143,9 @@ impl workload::Runner for Tester<'_> {
 
     fn elsewhere(&self, case: &Case) -> Vec<Case> {
         let [only] = &case.faults[..] else { return Vec::new() };
+        // The plan has already chosen the occurrence of a race that needs the shortest delay.
         let is_alike = |fault: &Fault| {
-            (discriminant(&fault.action), fault.is_race) == (discriminant(&only.action), only.is_race) && fault.message != only.message
+            discriminant(&fault.action) == discriminant(&only.action) && fault.message != only.message && !fault.is_race && !only.is_race
         };
         let others = self.standard().filter(|other| other.faults.iter().any(is_alike));
         let extra_attempts = case.extra_attempts;

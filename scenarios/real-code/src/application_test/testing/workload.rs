@@ -170,6 +170,7 @@ impl Workers<'_> {
             return jobs;
         }
         let sequels = self.recovery.sequels(self.application, &self.knowledge.survey, run, anomalies);
+        jobs.extend(sequels.races.into_iter().map(|case| standard_job(Tier::Races, case)));
         jobs.extend(sequels.essential.into_iter().map(|case| standard_job(Tier::Recovery, case)));
         for case in sequels.at_points {
             jobs.push(if self.recovery_cases > 0 { standard_job(Tier::Recovery, case) } else { Source::FollowUp.job(case) });

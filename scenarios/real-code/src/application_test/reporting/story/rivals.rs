@@ -2,7 +2,7 @@
 
 use super::evidence::{Pick, Runs, Tier};
 use super::steps::Step;
-use crate::application_test::observation::{Anomaly, Effect, Operation, anomalies};
+use crate::application_test::observation::{Anomaly, Operation, anomalies};
 use crate::application_test::running::{Fault, History};
 use crate::secrets::mask;
 
@@ -43,7 +43,7 @@ impl<'a> Runs<'a> {
         let conflicts = rivals.flat_map(|(index, theirs)| {
             ours.iter().filter_map(move |it| {
                 let earlier = self.operation(*it)?;
-                let is_twin = self.steps[*it].request() == self.steps[index].request() && theirs.request.effect == Effect::Read;
+                let is_twin = theirs.repeats_read(earlier);
                 let shared = earlier.shared_with(theirs)?;
                 Some(((!is_twin, theirs.is_denied(), theirs.request.is_claim, std::cmp::Reverse(index)), theirs, shared))
             })
