@@ -54,6 +54,9 @@ done
 mypy --strict --ignore-missing-imports --allow-untyped-decorators --cache-dir "$scratch/mypy" "$examples/celery-rabbitmq"
 mypy --strict --ignore-missing-imports --disable-error-code import-untyped --allow-untyped-decorators --allow-subclassing-any \
     --cache-dir "$scratch/mypy" "$examples/django-mysql"
+for application in "$examples"/benchmark/{http-error,late-reaper,out*,overdraft,pgbouncer-*,re*-before-*,waffle-*}; do
+    mypy --strict --ignore-missing-imports --disable-error-code import-untyped --allow-untyped-decorators --cache-dir "$scratch/mypy" "$application"
+done
 check_gofmt "$examples"
 cp -R "$examples/bullmq" "$scratch/"
 (cd "$scratch/bullmq" && npm install --silent && npm run --silent lint)

@@ -32,13 +32,22 @@ declare -A reasons=(
     [crash-loop]='fails at every start'
     [cron-stall]='finished work stays at .* after a pause .* and a pause'
     [health-check]='does not serve it'
+    [http-error]='after a reply with HTTP 503'
     [knex]='Migration table is already locked'
     [kubernetes-release-on-cancel]='allocated twice.* after a (graceful stop|rolling deploy)'
+    [late-reaper]='got 2 requests .* after a (crash|connection reset)'
     [liquibase-stale-lock]='no order in the last 30 s.* after a (crash|connection reset)'
-    [redsync-failover]='the same number.* after a server partition'
+    [outbox-gap]='after a race'
+    [overdraft]='the balance is -.* after a race'
+    [pgbouncer-migration]='does not answer on web-'
+    [read-before-lock]='after a race'
+    [redsync-failover]='the same number.* replica becomes the leader .* the second grant'
+    [release-before-commit]='after a race'
     [river-periodic]='no report in the period'
     [rq]='is lost, with status b.queued., after a (crash|connection reset)'
     [tokio-slow-call]='imported twice, after a delay of 6'
+    [two-leaders]='after a connection reset and a race'
+    [waffle-stale-cache]='users get the opposite, after a race'
 )
 names=("$@")
 (($#)) || mapfile -t names < <(printf '%s\n' "${!reasons[@]}" | sort)

@@ -10,7 +10,10 @@ mod deployments;
 mod generated_builds;
 mod import_details;
 mod invariants;
+mod isolation;
+mod planning;
 mod projects;
+mod races;
 mod rare_work;
 mod real_machine;
 mod secrets;
@@ -250,7 +253,7 @@ fn an_invariant_is_checked_again_if_the_work_has_stopped() {
         Project::new(&[(WORK, &work), (CHECK, check)])
     };
     project("sleep 1d").test("", 1, &["after a connection reset"]);
-    project("true").test("", 0, &[]);
+    project("true").expect("test shop --jobs 1 --runs 18", 0, &[]);
 }
 
 #[test]
@@ -283,7 +286,11 @@ fn only_an_invariant_at_intervals_sees_a_passing_state() {
 #[test]
 fn work_in_progress_is_no_violation() {
     let work = r#""while :; do touch $SHARED_DIR/busy; bash http.sh POST /a; sleep 30; mv $SHARED_DIR/busy $SHARED_DIR/done; sleep 20; done""#;
-    Project::new(&[(WORK, work), (CHECK, r#""test ! -e $SHARED_DIR/busy""#)]).test("", 0, &[]);
+    Project::new(&[(WORK, work), (CHECK, r#""test ! -e $SHARED_DIR/busy""#)]).expect(
+        "test shop --jobs 1 --runs 18",
+        0,
+        &["a failure was forgiven"],
+    );
 }
 
 #[test]
@@ -317,7 +324,7 @@ fn bad_configuration_names_the_place_and_the_fix() {
         ),
         (
             ("\n", "faults.payments.crash = true\n"),
-            "`crash` does not apply to payments; its faults are reset, delay",
+            "`crash` does not apply to payments; its faults are reset, error, delay",
         ),
         ((CHECK, "[]"), "shop/app.toml:11: expected a command"),
         ((CHECK, r#"["no-such-tool"]"#), "install `no-such-tool`, or correct app.toml"),

@@ -117,8 +117,11 @@ pub fn verdict(report: &TestReport, row: &GuaranteeRow) -> (TextStyle, String) {
 
 /// The facts of a finding, each with its label.
 pub fn facts(library: &str, finding: &TestFinding) -> Vec<(&'static str, String)> {
-    let faults =
-        if finding.faults.is_empty() { "none".to_owned() } else { finding.fault_kinds().join(", ") };
+    let faults = if finding.faults.is_empty() {
+        "none".to_owned()
+    } else {
+        finding.fault_kinds().join(", ")
+    };
     let lease = Duration::from_millis(finding.lease_ms);
     let mut facts = vec![
         ("Library", format!("{library}, with a lease of {lease:?}")),

@@ -204,7 +204,9 @@ impl TestFinding {
     /// A name that is unique within a report, such as `no-leak-crash`.
     pub fn id(&self) -> String {
         if let Some(id) = self.invariant_id() {
-            return id + if self.follows_data_loss() { "-after-data-loss" } else { "" } + &self.cause_suffix();
+            return id
+                + if self.follows_data_loss() { "-after-data-loss" } else { "" }
+                + &self.cause_suffix();
         }
         let name = self.cause().map_or_else(|| self.guarantee.to_string(), |it| it.to_string());
         self.faults.iter().fold(name, |id, fault| format!("{id}-{fault}"))
@@ -229,7 +231,9 @@ impl TestFinding {
     fn stands_for(&self, other: &Self) -> bool {
         self.cause() == other.cause()
             && match other.invariant() {
-                Some((name, _)) => self.is_of_check(&name) && self.cause_suffix() == other.cause_suffix(),
+                Some((name, _)) => {
+                    self.is_of_check(&name) && self.cause_suffix() == other.cause_suffix()
+                }
                 None => self.explains(other.guarantee, &other.faults),
             }
     }

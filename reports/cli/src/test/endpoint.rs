@@ -56,14 +56,19 @@ fn answer(mut request: Request, state: &Mutex<State>, mut reply: String) {
     let (mut state, mut status) = (state.lock().unwrap_or_else(PoisonError::into_inner), 200);
     if path == LOG_PATH {
         reply = json!(state.requests).to_string();
-    } else if let Some(from) = path.strip_prefix(ENDPOINT_FAILURE_PATH).and_then(|it| it.parse().ok()) {
+    } else if let Some(from) =
+        path.strip_prefix(ENDPOINT_FAILURE_PATH).and_then(|it| it.parse().ok())
+    {
         state.failures.push(from);
     } else if state.take_failure() {
         (status, reply) = (503, r#"{"error":"unavailable"}"#.to_owned());
     } else {
-        state.requests.push(json!({ "method": method, "path": path, "headers": headers, "body": body }));
+        state
+            .requests
+            .push(json!({ "method": method, "path": path, "headers": headers, "body": body }));
     }
     drop(state);
     let kind = Header::from_bytes("Content-Type", "application/json").expect("the header is valid");
-    let _client_may_be_gone = request.respond(Response::from_string(reply).with_status_code(status).with_header(kind));
+    let _client_may_be_gone =
+        request.respond(Response::from_string(reply).with_status_code(status).with_header(kind));
 }

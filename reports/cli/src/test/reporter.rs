@@ -212,7 +212,9 @@ impl<S: Subject> Observer<S::Artifact> for Reporter<'_, S> {
         let notes = &mut lock(&self.state).notes;
         *notes += 1;
         let what = match report.is_of_application() {
-            true if finding.faults.iter().any(|it| it == TestFinding::WORKER_FAILURE) => TestFinding::WORKER_FAILURE.to_owned(),
+            true if finding.faults.iter().any(|it| it == TestFinding::WORKER_FAILURE) => {
+                TestFinding::WORKER_FAILURE.to_owned()
+            }
             true => "check-did-not-run".to_owned(),
             false => format!("{notes}-{}", finding.guarantee),
         };

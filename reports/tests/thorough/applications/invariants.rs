@@ -37,7 +37,8 @@ fn an_endpoint_gets_each_request_at_least_once() {
         let rule = format!(
             "at_least_once = {{ endpoint = 'payments', key = 'query.id', for = {values} }}"
         );
-        Project::new(&[(COMMAND, &rule), work]).test("", 0, &[]);
+        // The worker takes any reply for a success.
+        Project::new(&[(COMMAND, &rule), work, ("\n", "faults.error = false\n")]).test("", 0, &[]);
         Project::new(&[(COMMAND, &rule), work, NO_RETRY]).test(
             "",
             1,

@@ -19,7 +19,7 @@ fn project(period: u32, job: &str) -> Project {
     project
 }
 
-const TEST: &str = "test shop --jobs 1 --time 10m --runs 30 --first";
+const TEST: &str = "test shop --jobs 1 --time 10m --runs 32 --first";
 
 #[test]
 fn an_hourly_job_is_tested_although_the_check_reads_a_heartbeat() {
@@ -48,7 +48,7 @@ fn a_second_rare_job_is_tested_too() {
         )
     };
     let retries = jobs("until bash http.sh POST /charge; do :; done");
-    let test = TEST.replace("--runs 30", "--runs 45");
+    let test = TEST.replace("--runs 32", "--runs 45");
     project(720, &retries).expect(&test, 1, &["2 charges, after a connection reset"]);
 }
 

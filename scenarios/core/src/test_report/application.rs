@@ -25,15 +25,23 @@ impl TestFinding {
     pub const WORKER_FAILURE: &str = "worker-failure";
 
     /// Adds the signature of a violation after a fault at a step. The name of its check accepts it too.
-    pub fn sign_invariant(&mut self, step: Option<&str>) {
+    ///
+    /// Unless `is_exact`, another seed would show the same bug at another step, so the signature names none.
+    pub fn sign_invariant(&mut self, step: Option<&str>, is_exact: bool) {
         let (id, check) = (self.id(), self.invariant_id().unwrap_or_default());
-        let place = step.map_or("without faults".to_owned(), |it| format!("at {}", it.replace([',', ';', '"', '\\'], " ")));
-        self.add_signature(&format!("{id}, {place}"), Some(&format!("{check}, {id}, {place}")));
+        let place = step.map_or("without faults".to_owned(), |it| {
+            format!("at {}", it.replace([',', ';', '"', '\\'], " "))
+        });
+        let name = if is_exact { format!("{id}, {place}") } else { id.clone() };
+        self.add_signature(&name, Some(&format!("{check}, {id}, {place}")));
     }
 
     /// Numbers a further cause of the same violation, so that its id is its own.
     pub fn number_after(&mut self, others: &[Self]) {
-        let is_alike = |it: &&Self| it.invariant_id() == self.invariant_id() && it.follows_data_loss() == self.follows_data_loss();
+        let is_alike = |it: &&Self| {
+            it.invariant_id() == self.invariant_id()
+                && it.follows_data_loss() == self.follows_data_loss()
+        };
         let count = others.iter().filter(is_alike).count();
         self.faults.extend((count > 0).then(|| format!("{CAUSE}{}", count + 1)));
     }
@@ -45,7 +53,11 @@ impl TestFinding {
 
     /// What that has added to its id.
     pub(super) fn cause_suffix(&self) -> String {
-        self.faults.iter().find(|it| it.starts_with(CAUSE)).map(|it| format!("-{it}")).unwrap_or_default()
+        self.faults
+            .iter()
+            .find(|it| it.starts_with(CAUSE))
+            .map(|it| format!("-{it}"))
+            .unwrap_or_default()
     }
 
     pub fn invariant_summary(name: &str, text: &str) -> String {

@@ -5,7 +5,9 @@ mod driver;
 mod history;
 mod runner;
 
-pub(super) use case::{Case, Fault, LATE_LEAD, LONG_PERIOD, MAX_EXTRA_ATTEMPTS, MAX_FAULTS, QUICK_RESTART, Site};
+pub(super) use case::{
+    Case, Fault, LATE_LEAD, LONG_PERIOD, MAX_EXTRA_ATTEMPTS, MAX_FAULTS, QUICK_RESTART, Site,
+};
 pub(super) use driver::Mode;
 pub(super) use history::{Entry, History};
 pub(super) use runner::{Run, Runner};

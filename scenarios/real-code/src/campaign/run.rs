@@ -94,7 +94,14 @@ pub(crate) fn run<R: Runner, W: Workload<R>>(
     tally.report.boundaries.planned = schedule.remaining(Source::Enumerated);
     schedule.jobs().for_each(|job| workload.queued(job.purpose));
     workload.news().iter().for_each(|line| observer.tell(line));
-    let state = Mutex::new(State { workload, schedule, findings: Findings::new(), tally, issued, running: 0 });
+    let state = Mutex::new(State {
+        workload,
+        schedule,
+        findings: Findings::new(),
+        tally,
+        issued,
+        running: 0,
+    });
     let campaign = Campaign { budget, observer, state, has_run: Condvar::new() };
     if let Some(run) = first {
         campaign.evaluate(&mut runner, Source::Standard.job(R::summary(&run).case.clone()), &run);
@@ -174,7 +181,12 @@ impl<R: Runner, W: Workload<R>> Campaign<'_, R, W> {
         }
     }
 
-    fn record_error(&self, job: Job<R::Case, W::Purpose>, error: &RealError, unfinished: Option<(TestFinding, R::Artifact)>) {
+    fn record_error(
+        &self,
+        job: Job<R::Case, W::Purpose>,
+        error: &RealError,
+        unfinished: Option<(TestFinding, R::Artifact)>,
+    ) {
         let State { workload, schedule, tally, .. } = &mut *self.state();
         tally.missed_steps.extend(job.step);
         match job.source {
@@ -188,7 +200,9 @@ impl<R: Runner, W: Workload<R>> Campaign<'_, R, W> {
             let first = unfinished.filter(|_| tally.report.inconclusive_runs == 0);
             let replay = first.and_then(|it| self.observer.save_note(&tally.report, &it.0, &it.1));
             tally.ended_early(error);
-            replay.into_iter().for_each(|it| tally.warn(format!("to repeat the run that ended early: `{it}`")));
+            replay
+                .into_iter()
+                .for_each(|it| tally.warn(format!("to repeat the run that ended early: `{it}`")));
         }
     }
 

@@ -103,7 +103,9 @@ impl Protocol {
             Sender::Server if mysql::is_greeting(bytes) => Self::MySql(Default::default()),
             Sender::Server => Self::Unknown,
             Sender::Client => match bytes {
-                [b'*', b'1'..=b'9', ..] | [b'P', b'I', b'N', b'G', b'\r', ..] => Self::Redis(Default::default()),
+                [b'*', b'1'..=b'9', ..] | [b'P', b'I', b'N', b'G', b'\r', ..] => {
+                    Self::Redis(Default::default())
+                }
                 _ if bytes.starts_with(amqp::PREFACE) => Self::Amqp(Default::default()),
                 _ if bytes.starts_with(http2::PREFACE) => Self::Http2(Default::default()),
                 _ if http::is_request(bytes) => Self::Http(Default::default()),
@@ -152,7 +154,12 @@ impl Decoder {
     }
 
     /// The messages that a write completes.
-    pub(crate) fn decode(&mut self, sender: Sender, bytes: &[u8], scripts: &mut Scripts) -> Vec<Piece> {
+    pub(crate) fn decode(
+        &mut self,
+        sender: Sender,
+        bytes: &[u8],
+        scripts: &mut Scripts,
+    ) -> Vec<Piece> {
         if matches!(self.protocol, Protocol::Unknown) {
             self.protocol = Protocol::detect(sender, bytes);
         }

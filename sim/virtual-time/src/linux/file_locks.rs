@@ -17,7 +17,9 @@ pub(super) struct FileLock {
 impl FileLock {
     /// Parses a line of `/proc/self/fdinfo/FD`, such as `lock: 1: FLOCK ADVISORY WRITE 7 08:01:42 0 EOF`.
     pub(super) fn parse(line: &str) -> Option<Self> {
-        let ["lock:", _, kind, _, access, _, _, start, end] = Vec::from_iter(line.split_whitespace())[..] else {
+        let ["lock:", _, kind, _, access, _, _, start, end] =
+            Vec::from_iter(line.split_whitespace())[..]
+        else {
             return None;
         };
         let command = match kind {

@@ -247,7 +247,9 @@ impl Application {
     }
 
     pub(crate) fn endpoint_at(&self, slot: usize) -> Option<&Endpoint> {
-        self.file.endpoints.get(slot.checked_sub(self.topology.servers() - self.file.endpoints.len())?)
+        self.file
+            .endpoints
+            .get(slot.checked_sub(self.topology.servers() - self.file.endpoints.len())?)
     }
 
     /// Whether a node is a server that faults may stop. An endpoint stands for the outside world.

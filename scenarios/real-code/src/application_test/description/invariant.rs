@@ -73,7 +73,9 @@ impl TryFrom<Table> for Invariant {
             (Some(Test::Answers(_) | Test::AtLeastOnce(_)), None) if table.always == Some(true) => {
                 Err("`url` and `at_least_once` cannot hold during a fault; remove `always`")
             }
-            (Some(test), None) => Ok(Self { name: table.name, test, every: table.every, always: table.always }),
+            (Some(test), None) => {
+                Ok(Self { name: table.name, test, every: table.every, always: table.always })
+            }
             _ => Err(
                 "an invariant needs exactly one of `command`, `url`, `sql`, `at_most_once` and `at_least_once`",
             ),

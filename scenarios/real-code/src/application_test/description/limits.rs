@@ -1,7 +1,7 @@
 //! The faults that an application must tolerate: the `[faults]` table of `app.toml`.
 
-use super::ticks::{MAX_SIZE, duration};
 use super::config::Problem;
+use super::ticks::{MAX_SIZE, duration};
 use crate::campaign::fault::{Ticks, seconds};
 use locklab_sim::names::unknown;
 use locklab_sim::text::parse_duration;

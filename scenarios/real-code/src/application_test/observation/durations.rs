@@ -13,7 +13,9 @@ pub(super) const MILLISECOND: f64 = 0.001;
 
 /// This many seconds, to a tenth, if that can be a lease.
 pub(super) fn lease(seconds: f64) -> Option<Duration> {
-    PLAUSIBLE.contains(&seconds).then(|| Duration::from_millis((seconds * 10.0).round() as u64 * 100))
+    PLAUSIBLE
+        .contains(&seconds)
+        .then(|| Duration::from_millis((seconds * 10.0).round() as u64 * 100))
 }
 
 /// The seconds in a unit such as `ms`, `secs` or `MINUTE`.
@@ -42,7 +44,8 @@ pub(super) fn until(value: &str, now: Duration) -> Option<f64> {
         Ok(number) => number,
         Err(_) => {
             let zone = value.get(19..)?.find(|it: char| !it.is_ascii_digit() && it != '.');
-            let date = humantime::parse_rfc3339_weak(&value[..zone.map_or(value.len(), |it| it + 19)]);
+            let date =
+                humantime::parse_rfc3339_weak(&value[..zone.map_or(value.len(), |it| it + 19)]);
             date.ok()?.duration_since(UNIX_EPOCH).ok()?.as_secs_f64()
         }
     };

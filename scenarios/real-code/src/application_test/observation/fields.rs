@@ -10,7 +10,8 @@ use std::time::Duration;
 const LEASE_FIELDS: [&str; 4] = ["ttl", "expir", "timeout", "duration"];
 
 /// The starts of the HTTP methods that only read, and of such operations of DynamoDB.
-const SAFE_METHODS: [&str; 9] = ["GET", "HEAD", "OPTIONS", "Get", "BatchGet", "Query", "Scan", "Describe", "List"];
+const SAFE_METHODS: [&str; 9] =
+    ["GET", "HEAD", "OPTIONS", "Get", "BatchGet", "Query", "Scan", "Describe", "List"];
 
 pub(super) fn command(command: Command, now: Duration) -> Request {
     let Command { verb, effect, resources, fields, lease, is_claim } = command;
@@ -19,7 +20,9 @@ pub(super) fn command(command: Command, now: Duration) -> Request {
     request.leases.extend(lease.and_then(|it| durations::lease(it.as_secs_f64())));
     resources.into_iter().for_each(|name| request.add_resource(name));
     for (name, value) in fields {
-        request.leases.extend(durations::deadline(&value, now).or_else(|| field_lease(&name, &value)));
+        request
+            .leases
+            .extend(durations::deadline(&value, now).or_else(|| field_lease(&name, &value)));
         request.values.push(value);
     }
     request
@@ -36,7 +39,8 @@ pub(super) fn http(method: &str, target: &str, body: &str, now: Duration) -> Req
     let is_safe = SAFE_METHODS.iter().any(|it| method.starts_with(it));
     let effect = if is_safe { Effect::Read } else { Effect::Change };
     let (verb, resources) = (method.to_owned(), vec![path.to_owned()]);
-    let request = command(Command { verb, effect, resources, fields, lease: None, is_claim: false }, now);
+    let request =
+        command(Command { verb, effect, resources, fields, lease: None, is_claim: false }, now);
     Request { is_cumulative: method == "POST", empty_reply: EmptyReply::Unchanged, ..request }
 }
 
@@ -50,7 +54,10 @@ fn flatten(name: &str, json: &Value, fields: &mut Vec<(String, String)>) {
 }
 
 fn field_lease(name: &str, value: &str) -> Option<Duration> {
-    let name = Some(name.to_ascii_lowercase()).filter(|name| LEASE_FIELDS.iter().any(|it| name.contains(it)))?;
+    let name = Some(name.to_ascii_lowercase())
+        .filter(|name| LEASE_FIELDS.iter().any(|it| name.contains(it)))?;
     let unit = if name.ends_with("ms") || name.contains("milli") { MILLISECOND } else { SECOND };
-    durations::lease(value.parse::<f64>().ok().map(|it| it * unit).or_else(|| durations::with_unit(value))?)
+    durations::lease(
+        value.parse::<f64>().ok().map(|it| it * unit).or_else(|| durations::with_unit(value))?,
+    )
 }

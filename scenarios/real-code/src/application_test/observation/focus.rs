@@ -26,7 +26,10 @@ impl Focus {
     pub(crate) fn record(&mut self, operation: &Operation) {
         let mut names = Vec::from_iter(operation.accesses().map(|it| pattern(operation, &it.name)));
         // A program that names nothing, or a function, may read anything.
-        if operation.request.effect == Effect::Change && (names.is_empty() || operation.request.is_on_tables && operation.request.verb == "SELECT") {
+        if operation.request.effect == Effect::Change
+            && (names.is_empty()
+                || operation.request.is_on_tables && operation.request.verb == "SELECT")
+        {
             names.push("*".to_owned());
         }
         self.resources.extend(names.into_iter().map(|name| (operation.route.service, name)));
@@ -35,10 +38,14 @@ impl Focus {
     /// Whether the checks can notice an operation. Any change counts if it is unknown what they read,
     /// as when they ask a worker or look at files.
     pub(crate) fn covers(&self, operation: &Operation) -> bool {
-        let (service, is_unknown) = (operation.route.service, self.asks_worker || self.services.is_empty());
+        let (service, is_unknown) =
+            (operation.route.service, self.asks_worker || self.services.is_empty());
         let is_read = |name: &str| {
-            let (name, read) = (pattern(operation, name), self.resources.iter().filter(|it| it.0 == service));
-            read.map(|it| &it.1).any(|it| it.split_once('*').map_or(*it == name, |(prefix, _)| name.starts_with(prefix)))
+            let (name, read) =
+                (pattern(operation, name), self.resources.iter().filter(|it| it.0 == service));
+            read.map(|it| &it.1).any(|it| {
+                it.split_once('*').map_or(*it == name, |(prefix, _)| name.starts_with(prefix))
+            })
         };
         let reads_all = || self.resources.contains(&(service, "*".to_owned()));
         operation.is_visible()

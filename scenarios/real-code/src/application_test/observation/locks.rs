@@ -17,25 +17,29 @@ pub(crate) enum Anomaly {
     Leak(usize, usize),
 }
 
-pub(crate) fn anomalies(operations: &[Operation], is_work: impl Fn(&Operation) -> bool) -> Vec<Anomaly> {
+pub(crate) fn anomalies(
+    operations: &[Operation],
+    is_work: impl Fn(&Operation) -> bool,
+) -> Vec<Anomaly> {
     let (mut holders, mut all) = (BTreeMap::<_, Vec<usize>>::new(), Vec::new());
     let process = |index: usize| (operations[index].route.worker, operations[index].starts);
     for (index, operation) in operations.iter().enumerate().filter(|it| it.1.answered.is_some()) {
         let is_done = operation.status == Some(Status::Done);
-        let (SessionLock::Acquire(name) | SessionLock::Release(name)) = match &operation.request.lock {
-            Some(lock) => lock,
-            None if is_work(operation) => {
-                let superseded = holders.values_mut().find_map(|grants| {
-                    let (last, earlier) = grants.split_last()?;
-                    let last = Some(*last).filter(|it| operations[*it].end() < operation.at)?;
-                    let own = earlier.iter().position(|it| process(*it) == process(index))?;
-                    Some(Anomaly::TwoHolders(grants.remove(own), last))
-                });
-                all.extend(superseded);
-                continue;
-            }
-            None => continue,
-        };
+        let (SessionLock::Acquire(name) | SessionLock::Release(name)) =
+            match &operation.request.lock {
+                Some(lock) => lock,
+                None if is_work(operation) => {
+                    let superseded = holders.values_mut().find_map(|grants| {
+                        let (last, earlier) = grants.split_last()?;
+                        let last = Some(*last).filter(|it| operations[*it].end() < operation.at)?;
+                        let own = earlier.iter().position(|it| process(*it) == process(index))?;
+                        Some(Anomaly::TwoHolders(grants.remove(own), last))
+                    });
+                    all.extend(superseded);
+                    continue;
+                }
+                None => continue,
+            };
         // A worker that uses the lock again has learnt whether it holds it.
         let grants = holders.entry((operation.route.service, name)).or_default();
         let own = grants.iter().position(|it| process(*it) == process(index));
@@ -47,7 +51,8 @@ pub(crate) fn anomalies(operations: &[Operation], is_work: impl Fn(&Operation) -
                 grants.insert(place, index);
             }
             (Some(SessionLock::Release(_)), Some(grant))
-                if is_last && operation.status == Some(Status::Empty)
+                if is_last
+                    && operation.status == Some(Status::Empty)
                     && operations[grant].route.connection == operation.route.connection =>
             {
                 all.push(Anomaly::Leak(grant, index));

@@ -45,13 +45,18 @@ impl Operation {
 
     /// Whether it changes data, or is seen by something that is not a server.
     pub(crate) fn is_visible(&self) -> bool {
-        self.effect == Effect::Change || self.route.party != Party::Server && self.asked.is_some() && self.effect == Effect::Read
+        self.effect == Effect::Change
+            || self.route.party != Party::Server
+                && self.asked.is_some()
+                && self.effect == Effect::Read
     }
 
     /// Whether its reply says that nothing was found, changed or granted.
     pub(crate) fn is_denied(&self) -> bool {
-        let is_refusal = self.request.effect != Effect::Change || self.request.empty_reply != EmptyReply::Changed;
-        self.status == Some(Status::Failed) || self.status == Some(Status::Empty) && is_refusal && !self.request.is_commit
+        let is_refusal = self.request.effect != Effect::Change
+            || self.request.empty_reply != EmptyReply::Changed;
+        self.status == Some(Status::Failed)
+            || self.status == Some(Status::Empty) && is_refusal && !self.request.is_commit
     }
 
     /// What it reads and writes, and what it commits.
@@ -65,18 +70,31 @@ impl Operation {
 
     /// What it has changed.
     pub(crate) fn writes(&self) -> impl Iterator<Item = &str> {
-        self.accesses().filter(|it| it.is_write && self.effect == Effect::Change).map(|it| &*it.name)
+        self.accesses()
+            .filter(|it| it.is_write && self.effect == Effect::Change)
+            .map(|it| &*it.name)
     }
 
     /// Whether it asks exactly what a read has asked. Waiting for a lock on rows is not such a read.
     pub(crate) fn repeats_read(&self, read: &Self) -> bool {
-        let [own, other] = [self, read].map(|it| (it.route.service, &it.request.verb, &it.request.program, &it.request.accesses, &it.request.values));
+        let [own, other] = [self, read].map(|it| {
+            (
+                it.route.service,
+                &it.request.verb,
+                &it.request.program,
+                &it.request.accesses,
+                &it.request.values,
+            )
+        });
         read.effect == Effect::Read && !read.request.is_claim && own == other
     }
 
     /// A resource that both use.
     pub(crate) fn shared_with(&self, other: &Self) -> Option<&str> {
         let is_shared = |own: &&Access| other.accesses().any(|it| it.name == own.name);
-        self.accesses().find(is_shared).filter(|_| self.route.service == other.route.service).map(|it| &*it.name)
+        self.accesses()
+            .find(is_shared)
+            .filter(|_| self.route.service == other.route.service)
+            .map(|it| &*it.name)
     }
 }

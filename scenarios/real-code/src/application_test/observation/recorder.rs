@@ -61,7 +61,8 @@ impl Recorder {
     }
 
     pub(crate) fn keep_last(&mut self, count: usize) {
-        self.forgotten += self.operations.drain(..self.operations.len().saturating_sub(count)).count();
+        self.forgotten +=
+            self.operations.drain(..self.operations.len().saturating_sub(count)).count();
     }
 
     pub(crate) fn truncate(&mut self, count: usize) {
@@ -69,7 +70,13 @@ impl Recorder {
     }
 
     /// Returns the message of a write, and the positions of the operations that it begins or concludes.
-    pub(crate) fn record(&mut self, route: Route, is_request: bool, bytes: &[u8], stamp: Stamp) -> (Arc<Message>, Vec<usize>) {
+    pub(crate) fn record(
+        &mut self,
+        route: Route,
+        is_request: bool,
+        bytes: &[u8],
+        stamp: Stamp,
+    ) -> (Arc<Message>, Vec<usize>) {
         let mut connection = self.connections.remove(&route.connection).unwrap_or_default();
         let sender = if is_request { Sender::Client } else { Sender::Server };
         let pieces = connection.decoder.decode(sender, bytes, &mut self.scripts);
@@ -80,7 +87,9 @@ impl Recorder {
             for frame in piece.frames {
                 let is_notice = matches!(frame, Frame::Notice(_));
                 let index = self.add(&mut connection, (route, sender), frame, stamp);
-                is_unanswered |= is_notice && is_request && index.is_some_and(|it| self.operations[it].effect == Effect::Change);
+                is_unanswered |= is_notice
+                    && is_request
+                    && index.is_some_and(|it| self.operations[it].effect == Effect::Change);
                 touched.extend(index);
             }
         }
@@ -89,16 +98,29 @@ impl Recorder {
         }
         let label = match is_request {
             true => request_label(&text),
-            false => reply_label((!connection.decoder.is_amqp()).then_some(&connection.last_label), &text),
+            false => reply_label(
+                (!connection.decoder.is_amqp()).then_some(&connection.last_label),
+                &text,
+            ),
         };
         if is_request {
             connection.last_label.clone_from(&label);
         }
         let Stamp { sent, arrived, clock_reads, .. } = stamp;
-        let message = Arc::new(Message { route, is_request, is_unanswered, sent, arrived, text, label, clock_reads });
+        let message = Arc::new(Message {
+            route,
+            is_request,
+            is_unanswered,
+            sent,
+            arrived,
+            text,
+            label,
+            clock_reads,
+        });
         for index in &touched {
             let operation = &mut self.operations[*index];
-            *(if is_request { &mut operation.asked } else { &mut operation.answered }) = Some(Arc::clone(&message));
+            *(if is_request { &mut operation.asked } else { &mut operation.answered }) =
+                Some(Arc::clone(&message));
         }
         self.connections.insert(route.connection, connection);
         (message, touched)
@@ -123,7 +145,13 @@ impl Recorder {
         self.operations.len() - 1
     }
 
-    fn add(&mut self, connection: &mut Connection, (route, sender): (Route, Sender), frame: Frame, stamp: Stamp) -> Option<usize> {
+    fn add(
+        &mut self,
+        connection: &mut Connection,
+        (route, sender): (Route, Sender),
+        frame: Frame,
+        stamp: Stamp,
+    ) -> Option<usize> {
         let (channel, call) = match frame {
             Frame::Reply { channel, status, is_in_transaction } => {
                 return self.conclude(connection, channel, status, is_in_transaction);
@@ -141,18 +169,32 @@ impl Recorder {
         Some(index)
     }
 
-    fn conclude(&mut self, connection: &mut Connection, channel: u64, status: Status, is_in_transaction: bool) -> Option<usize> {
-        let (_, number) = connection.pending.remove(connection.pending.iter().position(|it| it.0 == channel)?);
-        let (text, index) = (brief(&mut connection.texts[Sender::Server as usize]), number.checked_sub(self.forgotten)?);
+    fn conclude(
+        &mut self,
+        connection: &mut Connection,
+        channel: u64,
+        status: Status,
+        is_in_transaction: bool,
+    ) -> Option<usize> {
+        let (_, number) =
+            connection.pending.remove(connection.pending.iter().position(|it| it.0 == channel)?);
+        let (text, index) = (
+            brief(&mut connection.texts[Sender::Server as usize]),
+            number.checked_sub(self.forgotten)?,
+        );
         let operation = self.operations.get_mut(index)?;
-        (operation.status, operation.texts[1], connection.answered) = (Some(status), text, Some(number));
-        let is_void = status == Status::Failed || status == Status::Empty && operation.request.empty_reply == EmptyReply::Unchanged;
+        (operation.status, operation.texts[1], connection.answered) =
+            (Some(status), text, Some(number));
+        let is_void = status == Status::Failed
+            || status == Status::Empty && operation.request.empty_reply == EmptyReply::Unchanged;
         if is_void {
             operation.effect = operation.effect.max(Effect::Read);
         }
         if is_in_transaction {
             let (first, changes) = connection.transaction.get_or_insert((number, Vec::new()));
-            changes.extend((operation.effect == Effect::Change).then(|| Arc::clone(&operation.request)));
+            changes.extend(
+                (operation.effect == Effect::Change).then(|| Arc::clone(&operation.request)),
+            );
             (operation.transaction, operation.is_uncommitted) = (Some(*first), true);
         } else if let Some((first, changes)) = connection.transaction.take() {
             operation.transaction = Some(first);
@@ -164,13 +206,22 @@ impl Recorder {
     }
 
     /// Records what a server has sent although no request is open, such as an event of a watch.
-    fn add_unasked(&mut self, connection: &mut Connection, route: Route, stamp: Stamp) -> Option<usize> {
+    fn add_unasked(
+        &mut self,
+        connection: &mut Connection,
+        route: Route,
+        stamp: Stamp,
+    ) -> Option<usize> {
         let texts = &mut connection.texts[Sender::Server as usize];
         texts.retain(|it| !it.is_empty());
         let text = (!texts.is_empty()).then(|| brief(texts))?;
-        let last = connection.answered.and_then(|it| self.operations.get_mut(it.checked_sub(self.forgotten)?));
+        let last = connection
+            .answered
+            .and_then(|it| self.operations.get_mut(it.checked_sub(self.forgotten)?));
         let effect = last.as_ref().map_or(Effect::Chatter, |it| it.effect.max(Effect::Read));
-        if let Some(last) = last.filter(|it| it.answered.is_none() || stamp.sent <= it.end() + CONTINUATION) {
+        if let Some(last) =
+            last.filter(|it| it.answered.is_none() || stamp.sent <= it.end() + CONTINUATION)
+        {
             last.texts[1] = wire::brief(&format!("{}; {text}", last.texts[1]));
             return None;
         }

@@ -12,28 +12,35 @@ static COMMANDS: LazyLock<BTreeMap<&str, (Effect, &str)>> = LazyLock::new(|| {
     let row = |line: &'static str| {
         let mut words = line.split(' ');
         let (name, effect, keys) = (words.next()?, words.next()?, words.next()?);
-        let effects = [("change", Effect::Change), ("read", Effect::Read), ("chatter", Effect::Chatter)];
+        let effects =
+            [("change", Effect::Change), ("read", Effect::Read), ("chatter", Effect::Chatter)];
         Some((name, (effects.iter().find(|it| it.0 == effect)?.1, keys)))
     };
     include_str!("redis_commands.txt").lines().filter_map(row).collect()
 });
 
-const CUMULATIVE: [&str; 9] = ["incr", "incrby", "decr", "decrby", "hincrby", "lpush", "rpush", "xadd", "append"];
+const CUMULATIVE: [&str; 9] =
+    ["incr", "incrby", "decr", "decrby", "hincrby", "lpush", "rpush", "xadd", "append"];
 
 /// The positions of a command's keys. Those of a module's command are unknown, and its first argument is the usual one.
 fn key_positions(rule: &str, words: &[String]) -> Vec<usize> {
-    let numbers = Vec::from_iter(rule.trim_start_matches('n').split(':').filter_map(|it| it.parse::<isize>().ok()));
+    let numbers = Vec::from_iter(
+        rule.trim_start_matches('n').split(':').filter_map(|it| it.parse::<isize>().ok()),
+    );
     let positions = match numbers[..] {
         [first, last, step] => {
-            let last = if last < 0 { words.len().saturating_add_signed(last) } else { last as usize };
+            let last =
+                if last < 0 { words.len().saturating_add_signed(last) } else { last as usize };
             (first as usize..last + 1).step_by(step as usize)
         }
         [place] => {
-            let count = words.get(place as usize).and_then(|it| it.parse::<u16>().ok()).unwrap_or(0);
+            let count =
+                words.get(place as usize).and_then(|it| it.parse::<u16>().ok()).unwrap_or(0);
             (place as usize + 1..place as usize + 1 + usize::from(count)).step_by(1)
         }
         _ => {
-            let streams = words.iter().position(|it| rule == "streams" && it.eq_ignore_ascii_case("streams"));
+            let streams =
+                words.iter().position(|it| rule == "streams" && it.eq_ignore_ascii_case("streams"));
             streams.map_or(0..0, |at| at + 1..at + 1 + (words.len() - at - 1) / 2).step_by(1)
         }
     };
@@ -44,7 +51,10 @@ pub(super) fn request(words: &[String], script: Option<&str>, now: Duration) -> 
     let name = words.first().map(|it| it.to_ascii_lowercase()).unwrap_or_default();
     let (effect, rule) = COMMANDS.get(&*name).copied().unwrap_or((Effect::Change, "1:1:1"));
     let is_script = name.starts_with("eval") || name.starts_with("fcall");
-    let mut request = Request::new(&if is_script { "EVAL".to_owned() } else { name.to_ascii_uppercase() }, effect);
+    let mut request = Request::new(
+        &if is_script { "EVAL".to_owned() } else { name.to_ascii_uppercase() },
+        effect,
+    );
     let keys = key_positions(rule, words);
     for (position, word) in words.iter().enumerate().skip(1) {
         match position {
@@ -67,8 +77,12 @@ pub(super) fn request(words: &[String], script: Option<&str>, now: Duration) -> 
         Some(unit) => Vec::from_iter(request.values.iter().map(|it| (it, unit))),
         None => Vec::from_iter(stated.map(|it| (it, unit))),
     };
-    let lengths = numbers.into_iter().filter_map(|(it, unit)| durations::lease(it.parse::<f64>().ok()? * unit));
-    let leases = lengths.chain(request.values.iter().filter_map(|it| durations::deadline(it, now))).collect();
+    let lengths = numbers
+        .into_iter()
+        .filter_map(|(it, unit)| durations::lease(it.parse::<f64>().ok()? * unit));
+    let leases = lengths
+        .chain(request.values.iter().filter_map(|it| durations::deadline(it, now)))
+        .collect();
     let takes = name.contains("pop") || name.ends_with("move") || name == "xreadgroup";
     let is_claim = takes || name.ends_with("setnx") || name == "set" && option("nx").is_some();
     if name == "scan" {
@@ -85,7 +99,9 @@ pub(super) fn request(words: &[String], script: Option<&str>, now: Duration) -> 
 
 /// The unit in which a script sets an expiry, if it sets one. Any of its numbers may then be that expiry.
 fn expiry_unit(script: &str) -> Option<f64> {
-    let names = |all: [&str; 3]| script.split(['\'', '"']).any(|word| all.iter().any(|it| word.eq_ignore_ascii_case(it)));
+    let names = |all: [&str; 3]| {
+        script.split(['\'', '"']).any(|word| all.iter().any(|it| word.eq_ignore_ascii_case(it)))
+    };
     let milliseconds = names(["pexpire", "psetex", "px"]).then_some(MILLISECOND);
     milliseconds.or_else(|| names(["expire", "setex", "ex"]).then_some(SECOND))
 }

@@ -82,7 +82,10 @@ impl Request {
             Call::Command(command) => fields::command(command, now),
             Call::Opaque(values) => Self { values, ..Self::new(UNDECODED, Effect::Change) },
         };
-        let digest = request.program.bytes().fold(0_u16, |hash, byte| hash.wrapping_mul(31).wrapping_add(byte.into()));
+        let digest = request
+            .program
+            .bytes()
+            .fold(0_u16, |hash, byte| hash.wrapping_mul(31).wrapping_add(byte.into()));
         Self { digest, ..request }
     }
 

@@ -23,7 +23,9 @@ pub(crate) struct Script {
 
 pub(crate) fn resp(command: &str) -> String {
     let words = Vec::from_iter(command.split(' ').map(|it| it.replace('~', " ")));
-    words.iter().fold(format!("*{}\r\n", words.len()), |all, it| format!("{all}${}\r\n{it}\r\n", it.len()))
+    words
+        .iter()
+        .fold(format!("*{}\r\n", words.len()), |all, it| format!("{all}${}\r\n{it}\r\n", it.len()))
 }
 
 fn packet(kind: &str, body: &[u8]) -> Vec<u8> {
@@ -57,7 +59,11 @@ impl Script {
 
     pub(crate) fn write(&mut self, peer: usize, is_request: bool, bytes: &[u8]) {
         let route = self.route(peer);
-        let size = if self.started.insert(route.connection) || !self.splits_writes { bytes.len() } else { 1 };
+        let size = if self.started.insert(route.connection) || !self.splits_writes {
+            bytes.len()
+        } else {
+            1
+        };
         self.sleep(1);
         let wall_time = START_OF_WALL_CLOCK + self.now.since(Time::ZERO);
         let stamp = Stamp { sent: self.now, arrived: self.now, wall_time, ..Stamp::default() };
@@ -72,7 +78,11 @@ impl Script {
     }
 
     pub(crate) fn post(&mut self, path: &str, body: &str) -> &Operation {
-        self.write(ENDPOINT, true, format!("POST {path} HTTP/1.1\r\nContent-Length: {}\r\n\r\n", body.len()).as_bytes());
+        self.write(
+            ENDPOINT,
+            true,
+            format!("POST {path} HTTP/1.1\r\nContent-Length: {}\r\n\r\n", body.len()).as_bytes(),
+        );
         self.write(ENDPOINT, true, body.as_bytes());
         self.write(ENDPOINT, false, b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}");
         self.operations().last().unwrap()
@@ -88,7 +98,11 @@ impl Script {
         let (tag, value) = tag.split_once('=').unwrap_or((tag, ""));
         let row = packet("D", &[&[0, 1, 0, 0, 0, value.len() as u8], value.as_bytes()].concat());
         self.write(POSTGRES, true, request);
-        self.write(POSTGRES, false, &[row, packet("C", format!("{tag}\0").as_bytes()), packet("Z", state)].concat());
+        self.write(
+            POSTGRES,
+            false,
+            &[row, packet("C", format!("{tag}\0").as_bytes()), packet("Z", state)].concat(),
+        );
         self.operations().last().unwrap()
     }
 
@@ -97,11 +111,17 @@ impl Script {
     }
 
     pub(crate) fn prepare(&mut self, name: &str, text: &str) -> &Operation {
-        self.postgres(&[packet("P", format!("{name}\0{text}\0\0\0").as_bytes()), packet("S", b"")].concat(), "")
+        self.postgres(
+            &[packet("P", format!("{name}\0{text}\0\0\0").as_bytes()), packet("S", b"")].concat(),
+            "",
+        )
     }
 
     pub(crate) fn execute(&mut self, name: &str, value: &str, tag: &str) -> &Operation {
         let bind = format!("\0{name}\0\0\0\0\x01\0\0\0{}{value}\0\0", value.len() as u8 as char);
-        self.postgres(&[packet("B", bind.as_bytes()), packet("E", &[0; 5]), packet("S", b"")].concat(), tag)
+        self.postgres(
+            &[packet("B", bind.as_bytes()), packet("E", &[0; 5]), packet("S", b"")].concat(),
+            tag,
+        )
     }
 }

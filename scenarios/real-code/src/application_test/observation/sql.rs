@@ -40,9 +40,13 @@ fn terms(dialect: Dialect, text: &str) -> Option<Vec<Term>> {
     for token in tokens.ok()? {
         all.push(match token {
             Token::Whitespace(_) => continue,
-            Token::Word(word) if matches!(word.keyword, K::TRUE | K::FALSE | K::NULL) => Term::Value(word.value),
+            Token::Word(word) if matches!(word.keyword, K::TRUE | K::FALSE | K::NULL) => {
+                Term::Value(word.value)
+            }
             Token::Word(word) => Term::Word(word.value.to_lowercase(), word.keyword),
-            Token::DollarQuotedString(block) if keyword(&all, all.len().wrapping_sub(1)) == K::DO => {
+            Token::DollarQuotedString(block)
+                if keyword(&all, all.len().wrapping_sub(1)) == K::DO =>
+            {
                 let inner = terms(dialect, &block.value)?;
                 all.extend(inner.into_iter().filter(|it| *it != Term::Sign(Token::SemiColon)));
                 continue;
@@ -54,10 +58,12 @@ fn terms(dialect: Dialect, text: &str) -> Option<Vec<Term>> {
             | Token::EscapedStringLiteral(text)
             | Token::NationalStringLiteral(text)
             | Token::HexStringLiteral(text) => Term::Value(text),
-            Token::Placeholder(name) => match name.strip_prefix('$').and_then(|it| it.parse::<usize>().ok()) {
-                Some(number) => Term::Parameter(number.saturating_sub(1)),
-                None => Term::Parameter(unnumbered.next()?),
-            },
+            Token::Placeholder(name) => {
+                match name.strip_prefix('$').and_then(|it| it.parse::<usize>().ok()) {
+                    Some(number) => Term::Parameter(number.saturating_sub(1)),
+                    None => Term::Parameter(unnumbered.next()?),
+                }
+            }
             sign => Term::Sign(sign),
         });
     }
@@ -84,7 +90,12 @@ fn bind(terms: &[Term], parameters: &[String]) -> Vec<Term> {
     terms.iter().map(bound).collect()
 }
 
-pub(super) fn request(dialect: Dialect, statements: &[Statement], now: Duration, prepared: &mut Prepared) -> Request {
+pub(super) fn request(
+    dialect: Dialect,
+    statements: &[Statement],
+    now: Duration,
+    prepared: &mut Prepared,
+) -> Request {
     let mut all = Request::new("", Effect::Chatter);
     (all.is_on_tables, all.empty_reply) = (true, EmptyReply::Unchanged);
     for Statement { text, parameters } in statements {
@@ -95,17 +106,26 @@ pub(super) fn request(dialect: Dialect, statements: &[Statement], now: Duration,
         for terms in terms.split(|it| *it == Term::Sign(Token::SemiColon)) {
             let bound = match terms {
                 [Term::Word(_, K::PREPARE), Term::Word(name, _), rest @ ..] => {
-                    let body = rest.iter().skip_while(|it| !matches!(it, Term::Word(_, K::AS))).skip(1);
-                    prepared.extend(Some((name.clone(), Vec::from_iter(body.cloned()))).filter(|it| !it.1.is_empty()));
+                    let body =
+                        rest.iter().skip_while(|it| !matches!(it, Term::Word(_, K::AS))).skip(1);
+                    prepared.extend(
+                        Some((name.clone(), Vec::from_iter(body.cloned())))
+                            .filter(|it| !it.1.is_empty()),
+                    );
                     continue;
                 }
-                [Term::Word(_, K::EXECUTE), Term::Word(name, _), rest @ ..] if prepared.contains_key(name) => {
+                [Term::Word(_, K::EXECUTE), Term::Word(name, _), rest @ ..]
+                    if prepared.contains_key(name) =>
+                {
                     bind(&prepared[name], &Vec::from_iter(values(&bind(rest, parameters)).cloned()))
                 }
                 _ => bind(terms, parameters),
             };
             add(&mut all, statement(&bound, now));
         }
+    }
+    if all.verb.is_empty() {
+        "(no statement)".clone_into(&mut all.verb);
     }
     all
 }
@@ -142,11 +162,28 @@ fn statement(terms: &[Term], now: Duration) -> Request {
     };
     let mut request = Request::new(&verb.to_uppercase(), Effect::Change);
     match first {
-        K::COMMIT | K::END => return Request { effect: Effect::Chatter, is_commit: true, ..request },
-        K::BEGIN | K::START | K::ROLLBACK | K::ABORT | K::SAVEPOINT | K::RELEASE | K::SET | K::RESET | K::SHOW
-        | K::USE | K::DEALLOCATE | K::DISCARD | K::UNLISTEN => return Request { effect: Effect::Chatter, ..request },
-        K::SELECT | K::WITH | K::VALUES | K::LISTEN | K::EXPLAIN | K::DESCRIBE | K::FETCH => request.effect = Effect::Read,
-        K::INSERT | K::UPDATE | K::DELETE | K::MERGE | K::REPLACE => request.empty_reply = EmptyReply::Unchanged,
+        K::COMMIT | K::END => {
+            return Request { effect: Effect::Chatter, is_commit: true, ..request };
+        }
+        K::BEGIN
+        | K::START
+        | K::ROLLBACK
+        | K::ABORT
+        | K::SAVEPOINT
+        | K::RELEASE
+        | K::SET
+        | K::RESET
+        | K::SHOW
+        | K::USE
+        | K::DEALLOCATE
+        | K::DISCARD
+        | K::UNLISTEN => return Request { effect: Effect::Chatter, ..request },
+        K::SELECT | K::WITH | K::VALUES | K::LISTEN | K::EXPLAIN | K::DESCRIBE | K::FETCH => {
+            request.effect = Effect::Read
+        }
+        K::INSERT | K::UPDATE | K::DELETE | K::MERGE | K::REPLACE => {
+            request.empty_reply = EmptyReply::Unchanged
+        }
         K::CREATE | K::ALTER | K::DROP | K::GRANT | K::COMMENT => request.changes_schema = true,
         _ => request.empty_reply = EmptyReply::Unknown,
     }
@@ -160,14 +197,23 @@ fn statement(terms: &[Term], now: Duration) -> Request {
     }
     let has = |wanted: &[K]| (0..terms.len()).any(|at| wanted.contains(&keyword(terms, at)));
     let locks_rows = *first == K::SELECT && has(&[K::FOR]) && has(&[K::UPDATE, K::SHARE]);
-    let takes = *first != K::INSERT && (has(&[K::RETURNING]) || !request.leases.is_empty()) && request.effect == Effect::Change;
+    let takes = *first != K::INSERT
+        && (has(&[K::RETURNING]) || !request.leases.is_empty())
+        && request.effect == Effect::Change;
     request.is_claim |= locks_rows || takes || has(&[K::NOTHING, K::IGNORE, K::SKIP]);
     request.is_cumulative = *first == K::INSERT;
     // Pools check a connection with a constant, such as `SELECT 1`.
-    if *first == K::SELECT && request.accesses.is_empty() && !terms.contains(&Term::Sign(Token::LParen)) {
+    if *first == K::SELECT
+        && request.accesses.is_empty()
+        && !terms.contains(&Term::Sign(Token::LParen))
+    {
         request.effect = Effect::Chatter;
     }
-    Request { program: skeleton(terms, &request.accesses), values: values(terms).cloned().collect(), ..request }
+    Request {
+        program: skeleton(terms, &request.accesses),
+        values: values(terms).cloned().collect(),
+        ..request
+    }
 }
 
 /// The last part of the qualified name at a position, and the position after it.
@@ -183,19 +229,31 @@ fn tables(terms: &[Term]) -> Vec<Access> {
     for at in 0..terms.len() {
         let is_write = match (keyword(terms, at.wrapping_sub(1)), keyword(terms, at)) {
             (K::FOR | K::KEY | K::DO | K::ON, K::UPDATE) | (K::DISTINCT, K::FROM) => continue,
-            (K::DELETE, K::FROM) | (_, K::INTO | K::UPDATE | K::TABLE | K::TRUNCATE | K::COPY) => true,
+            (K::DELETE, K::FROM) | (_, K::INTO | K::UPDATE | K::TABLE | K::TRUNCATE | K::COPY) => {
+                true
+            }
             (_, K::FROM | K::JOIN) => false,
             _ => continue,
         };
-        let is_filler = |at: &usize| matches!(keyword(terms, *at), K::ONLY | K::IF | K::NOT | K::EXISTS | K::IGNORE | K::LATERAL | K::TABLE);
+        let is_filler = |at: &usize| {
+            matches!(
+                keyword(terms, *at),
+                K::ONLY | K::IF | K::NOT | K::EXISTS | K::IGNORE | K::LATERAL | K::TABLE
+            )
+        };
         let mut next = (at + 1..terms.len()).find(|it| !is_filler(it));
         while let Some((name, end)) = next.and_then(|it| name(terms, it)) {
-            if is_write || !is_sign(terms, end, &Token::LParen) {
+            // `SELECT ... INTO @name` sets a variable of the session.
+            if !name.starts_with('@') && (is_write || !is_sign(terms, end, &Token::LParen)) {
                 all.push(Access { name: name.to_owned(), is_write });
             }
             // A further table can follow an alias.
-            let is_word = |at: &usize| matches!(terms.get(*at), Some(Term::Word(_, K::NoKeyword | K::AS)));
-            next = (end..).find(|it| !is_word(it)).filter(|it| is_sign(terms, *it, &Token::Comma)).map(|it| it + 1);
+            let is_word =
+                |at: &usize| matches!(terms.get(*at), Some(Term::Word(_, K::NoKeyword | K::AS)));
+            next = (end..)
+                .find(|it| !is_word(it))
+                .filter(|it| is_sign(terms, *it, &Token::Comma))
+                .map(|it| it + 1);
         }
     }
     all
@@ -205,17 +263,24 @@ fn tables(terms: &[Term]) -> Vec<Access> {
 fn calls(terms: &[Term], request: &mut Request) {
     let has_tables = !request.accesses.is_empty();
     for at in 0..terms.len() {
-        let Some((function, end)) = name(terms, at).filter(|it| is_sign(terms, it.1, &Token::LParen)) else { continue };
+        let Some((function, end)) =
+            name(terms, at).filter(|it| is_sign(terms, it.1, &Token::LParen))
+        else {
+            continue;
+        };
         // In `EXTRACT(epoch FROM max(at))`, no source of rows follows.
         let is_extract = keyword(terms, at.wrapping_sub(4)) == K::EXTRACT;
         let before = if is_extract { K::NoKeyword } else { keyword(terms, at.wrapping_sub(1)) };
-        let is_lock = function.contains("advisory") || ["get_lock", "release_lock"].contains(&function);
+        let is_lock =
+            function.contains("advisory") || ["get_lock", "release_lock"].contains(&function);
         let resource = if is_lock && end == at + 1 {
             // The second argument of `GET_LOCK` is a timeout.
             let arguments = values(&terms[end..]).take(if function == "get_lock" { 1 } else { 2 });
             let lock = Vec::from_iter(arguments.cloned()).join(" ");
             let is_release = function.contains("unlock") || function == "release_lock";
-            let is_exclusive = !function.contains("xact") && !function.ends_with("shared") && !function.ends_with("all");
+            let is_exclusive = !function.contains("xact")
+                && !function.ends_with("shared")
+                && !function.ends_with("all");
             let used = if is_release { SessionLock::Release } else { SessionLock::Acquire };
             request.lock = is_exclusive.then(|| used(lock));
             request.is_claim |= !is_release;
@@ -242,20 +307,27 @@ fn calls(terms: &[Term], request: &mut Request) {
 /// The intervals of a statement, its times in the near future, and those in the past that it compares with.
 fn leases(terms: &[Term], now: Duration) -> Vec<Duration> {
     let number = |at: usize| values(terms.get(at..=at)?).next()?.parse::<f64>().ok();
-    let unit = |at: usize| if let Term::Word(word, _) = terms.get(at)? { durations::unit(word) } else { None };
+    let unit = |at: usize| {
+        if let Term::Word(word, _) = terms.get(at)? { durations::unit(word) } else { None }
+    };
     let seconds = |(at, term): (usize, &Term)| {
         let (Term::Value(value), before) = (term, at.wrapping_sub(1)) else { return None };
         let follows = |signs: &[Token]| signs.iter().any(|it| is_sign(terms, before, it));
         if keyword(terms, before) == K::INTERVAL {
-            let factor = number(at.wrapping_sub(3)).filter(|_| is_sign(terms, at.wrapping_sub(2), &Token::Mul));
-            let length = durations::with_unit(value).or_else(|| Some(number(at)? * unit(at + 1)?))?;
+            let factor = number(at.wrapping_sub(3))
+                .filter(|_| is_sign(terms, at.wrapping_sub(2), &Token::Mul));
+            let length =
+                durations::with_unit(value).or_else(|| Some(number(at)? * unit(at + 1)?))?;
             Some(length * factor.unwrap_or(1.0))
         } else if follows(&[Token::RArrow]) {
             Some(number(at)? * unit(at.wrapping_sub(2))?)
-        } else if follows(&[Token::Plus, Token::Minus]) || keyword(terms, at + 2) == K::INTERVAL && number(at).is_none() {
+        } else if follows(&[Token::Plus, Token::Minus])
+            || keyword(terms, at + 2) == K::INTERVAL && number(at).is_none()
+        {
             durations::with_unit(value)
         } else {
-            durations::until(value, now).map(|it| if follows(&[Token::Lt, Token::LtEq]) { it.abs() } else { it })
+            durations::until(value, now)
+                .map(|it| if follows(&[Token::Lt, Token::LtEq]) { it.abs() } else { it })
         }
     };
     terms.iter().enumerate().filter_map(seconds).filter_map(durations::lease).collect()
@@ -269,7 +341,9 @@ fn skeleton(terms: &[Term], tables: &[Access]) -> String {
             Term::Word(..) if is_sign(terms, at.wrapping_sub(1), &Token::DoubleColon) => continue,
             Term::Word(word, _) if tables.iter().any(|it| it.name == *word) => text += word,
             Term::Word(word, _) => text.extend(word.chars().filter(|it| !it.is_ascii_digit())),
-            Term::Sign(Token::Comma | Token::LParen | Token::RParen | Token::DoubleColon | Token::Minus) => continue,
+            Term::Sign(
+                Token::Comma | Token::LParen | Token::RParen | Token::DoubleColon | Token::Minus,
+            ) => continue,
             Term::Sign(sign) => text += &sign.to_string(),
             Term::Value(_) | Term::Parameter(_) if text.ends_with("? ") => continue,
             Term::Value(_) | Term::Parameter(_) => text.push('?'),

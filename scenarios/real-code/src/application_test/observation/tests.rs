@@ -19,10 +19,25 @@ fn names(script: &Script) -> Vec<String> {
 fn the_effect_of_a_statement_follows_from_its_text_and_its_reply() {
     for (text, tag, effect, writes) in [
         ("SELECT count(*) FROM jobs FOR UPDATE", "SELECT 1", Effect::Read, ""),
-        ("/* app */ UPDATE ONLY public.\"Jobs\" SET done = true", "UPDATE 1", Effect::Change, "jobs"),
+        (
+            "/* app */ UPDATE ONLY public.\"Jobs\" SET done = true",
+            "UPDATE 1",
+            Effect::Change,
+            "jobs",
+        ),
         ("UPDATE jobs SET done = true", "UPDATE 0", Effect::Read, ""),
-        ("WITH due AS (DELETE FROM jobs RETURNING id) SELECT * FROM due", "SELECT 0", Effect::Change, "jobs"),
-        ("INSERT INTO a SELECT * FROM b ON CONFLICT (id) DO UPDATE SET n = 1", "INSERT 0 1", Effect::Change, "a"),
+        (
+            "WITH due AS (DELETE FROM jobs RETURNING id) SELECT * FROM due",
+            "SELECT 0",
+            Effect::Change,
+            "jobs",
+        ),
+        (
+            "INSERT INTO a SELECT * FROM b ON CONFLICT (id) DO UPDATE SET n = 1",
+            "INSERT 0 1",
+            Effect::Change,
+            "a",
+        ),
         ("SELECT 'insert into a' FROM b", "SELECT 1", Effect::Read, ""),
         ("SELECT run_job()", "SELECT 1", Effect::Change, "run_job"),
         ("SELECT now(), pg_backend_pid()", "SELECT 1", Effect::Read, ""),
@@ -34,7 +49,11 @@ fn the_effect_of_a_statement_follows_from_its_text_and_its_reply() {
     ] {
         let mut script = Script::default();
         let operation = script.sql(text, tag);
-        assert_eq!((operation.effect, &*String::from_iter(operation.writes())), (effect, writes), "{text}");
+        assert_eq!(
+            (operation.effect, &*String::from_iter(operation.writes())),
+            (effect, writes),
+            "{text}"
+        );
     }
 }
 
@@ -42,7 +61,10 @@ fn the_effect_of_a_statement_follows_from_its_text_and_its_reply() {
 fn a_prepared_statement_changes_nothing_until_it_is_executed() {
     let mut script = Script::default();
     assert_eq!(script.prepare("add", "INSERT INTO reports VALUES ($1)").effect, Effect::Chatter);
-    assert_eq!(script.sql("PREPARE put (int) AS INSERT INTO reports VALUES ($1)", "PREPARE").effect, Effect::Chatter);
+    assert_eq!(
+        script.sql("PREPARE put (int) AS INSERT INTO reports VALUES ($1)", "PREPARE").effect,
+        Effect::Chatter
+    );
     let all = [
         script.execute("add", "7", "INSERT 0 1").clone(),
         script.sql("EXECUTE put (8)", "INSERT 0 1").clone(),
@@ -55,7 +77,9 @@ fn a_prepared_statement_changes_nothing_until_it_is_executed() {
 #[test]
 fn a_commit_has_the_changes_of_its_transaction() {
     let mut script = Script::default();
-    for (tag, effect, writes) in [("UPDATE 1+", Effect::Change, "jobs"), ("UPDATE 0+", Effect::Chatter, "")] {
+    for (tag, effect, writes) in
+        [("UPDATE 1+", Effect::Change, "jobs"), ("UPDATE 0+", Effect::Chatter, "")]
+    {
         script.sql("BEGIN", "BEGIN+");
         assert!(script.sql("UPDATE jobs SET n = 1", tag).is_uncommitted);
         let commit = script.sql("COMMIT", "COMMIT");
@@ -66,10 +90,21 @@ fn a_commit_has_the_changes_of_its_transaction() {
 #[test]
 fn pipelined_replies_and_published_messages_find_their_requests() {
     let mut script = Script::default();
-    script.write(0, true, ["SUBSCRIBE news", "RPOP empty", "RPOP jobs"].map(resp).concat().as_bytes());
-    script.write(0, false, [resp("subscribe news 1"), "$-1\r\n".into(), resp("message news hello")].concat().as_bytes());
+    script.write(
+        0,
+        true,
+        ["SUBSCRIBE news", "RPOP empty", "RPOP jobs"].map(resp).concat().as_bytes(),
+    );
+    script.write(
+        0,
+        false,
+        [resp("subscribe news 1"), "$-1\r\n".into(), resp("message news hello")]
+            .concat()
+            .as_bytes(),
+    );
     script.write(0, false, b"$1\r\n7\r\n");
-    let pops = Vec::from_iter(script.operations()[1..3].iter().map(|it| (it.effect, &*it.texts[1])));
+    let pops =
+        Vec::from_iter(script.operations()[1..3].iter().map(|it| (it.effect, &*it.texts[1])));
     assert_eq!(pops, [(Effect::Read, "(nil)"), (Effect::Change, "7")]);
 }
 
@@ -92,7 +127,10 @@ fn a_lease_is_read_only_where_the_protocol_has_one() {
         ("UPDATE l SET until = now() + INTERVAL 20 SECOND", &[20_000]),
         ("UPDATE l SET until = now() + 9 * interval '1 second'", &[9000]),
         ("UPDATE l SET until = now() + make_interval(secs => 8)", &[8000]),
-        ("UPDATE l SET until = '2027-01-15 08:00:31.5+00', since = '2027-01-15 07:59:00+00'", &[31_500]),
+        (
+            "UPDATE l SET until = '2027-01-15 08:00:31.5+00', since = '2027-01-15 07:59:00+00'",
+            &[31_500],
+        ),
         ("INSERT INTO parts VALUES ('cable 31m', '31m', 2000)", &[]),
     ] {
         assert_eq!(millis(script.sql(text, "UPDATE 1")), leases, "{text}");
@@ -120,7 +158,13 @@ fn a_state_is_a_part_of_a_step_and_a_payload_is_not() {
         script.redis(&format!("HSET job:{job} state done"), ":0");
     }
     let vocabulary = Vocabulary::learn(script.operations());
-    assert_eq!(std::collections::BTreeSet::from_iter(script.operations().iter().map(|it| vocabulary.step(it))).len(), 3);
+    assert_eq!(
+        std::collections::BTreeSet::from_iter(
+            script.operations().iter().map(|it| vocabulary.step(it))
+        )
+        .len(),
+        3
+    );
 }
 
 #[test]
@@ -132,8 +176,14 @@ fn only_a_table_or_a_key_links_a_change_to_a_check() {
     let focus = check.focus();
     assert!(focus.covers(work.sql(r#"INSERT INTO "public"."Reports" VALUES (1)"#, "INSERT 0 1")));
     assert!(!focus.covers(work.sql("UPDATE leader SET made = now() FROM reports", "UPDATE 1")));
-    assert!(focus.covers(work.redis("SET shop:done:17 1", "+OK")) && focus.covers(work.redis("INCR mail:ann", ":1")));
-    assert!(!focus.covers(work.redis("SET shop:heartbeat 1", "+OK")) && !focus.covers(work.post("/charge", "{}")));
+    assert!(
+        focus.covers(work.redis("SET shop:done:17 1", "+OK"))
+            && focus.covers(work.redis("INCR mail:ann", ":1"))
+    );
+    assert!(
+        !focus.covers(work.redis("SET shop:heartbeat 1", "+OK"))
+            && !focus.covers(work.post("/charge", "{}"))
+    );
 }
 
 #[test]
@@ -168,16 +218,30 @@ fn a_release_that_the_holder_is_refused_is_a_leak() {
 fn captured_traffic_becomes_these_operations() {
     let mut lines = String::new();
     for writes in captures() {
-        let route = Route { connection: ConnectionId(0), worker: 0, role: 0, is_reliable: false, peer: 0, service: 0, party: Party::Server };
+        let route = Route {
+            connection: ConnectionId(0),
+            worker: 0,
+            role: 0,
+            is_reliable: false,
+            peer: 0,
+            service: 0,
+            party: Party::Server,
+        };
         let mut recorder = Recorder::default();
         for (is_request, bytes, _) in writes {
             recorder.record(route, is_request, &bytes, Stamp::default());
         }
         for it in recorder.operations().iter().filter(|it| it.effect != Effect::Chatter) {
             let name = Vocabulary::default().step(it).name;
-            lines += &format!("{name}: {:?} {:?} {:?}{}\n", it.effect, it.status, millis(it), if it.is_uncommitted { " open" } else { "" });
+            lines += &format!(
+                "{name}: {:?} {:?} {:?}{}\n",
+                it.effect,
+                it.status,
+                millis(it),
+                if it.is_uncommitted { " open" } else { "" }
+            );
         }
         lines.push('\n');
     }
-    assert_eq!(lines, include_str!("captured_operations.txt"), "{lines}");
+    assert_eq!(lines.trim(), include_str!("captured_operations.txt").trim(), "{lines}");
 }

@@ -82,7 +82,9 @@ fn blank(part: &str) -> String {
 
 pub(super) fn without_numbers(name: &str) -> String {
     let has_digit = |part: &str| part.contains(|it: char| it.is_ascii_digit());
-    name.split_inclusive(SEPARATORS).map(|it| if has_digit(it) { blank(it) } else { it.to_owned() }).collect()
+    name.split_inclusive(SEPARATORS)
+        .map(|it| if has_digit(it) { blank(it) } else { it.to_owned() })
+        .collect()
 }
 
 /// The words of a request, and how many of them belong to its first resource.
@@ -107,9 +109,11 @@ type Row<'a> = (usize, &'a [Word<'a>]);
 /// The distinct words with which some rows begin, and whether a worker has come back to each after another.
 fn first_words<'a>(rows: &[Row<'a>]) -> BTreeMap<&'a str, (Word<'a>, bool)> {
     let (mut all, mut last, mut used) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
-    for (worker, word) in rows.iter().filter_map(|(worker, words)| Some((worker, *words.first()?))) {
+    for (worker, word) in rows.iter().filter_map(|(worker, words)| Some((worker, *words.first()?)))
+    {
         let has_changed = last.insert(worker, word.text()) != Some(word.text());
-        all.entry(word.text()).or_insert((word, false)).1 |= has_changed && !used.insert((worker, word.text()));
+        all.entry(word.text()).or_insert((word, false)).1 |=
+            has_changed && !used.insert((worker, word.text()));
     }
     all
 }
@@ -121,19 +125,31 @@ impl Node {
         let distinct = plain.len();
         plain.retain(|text, _| !is_numbered(text));
         let numbered = distinct - plain.len();
-        let passing = Vec::from_iter(plain.iter().filter(|(_, it)| !it.1).map(|it| it.0.trim_end_matches(SEPARATORS)));
-        let are_jobs = passing.len() > MAX_NAMES || passing.iter().filter(|it| shared.contains(*it)).count() >= MIN_JOBS;
+        let passing = Vec::from_iter(
+            plain.iter().filter(|(_, it)| !it.1).map(|it| it.0.trim_end_matches(SEPARATORS)),
+        );
+        let are_jobs = passing.len() > MAX_NAMES
+            || passing.iter().filter(|it| shared.contains(*it)).count() >= MIN_JOBS;
         let count = plain.len();
         plain.retain(|text, (word, comes_back)| match word {
             Word::Value(_) => numbered == 0 && distinct <= MAX_STATES,
-            Word::Part(_) => *comes_back || !are_jobs && (numbered < MIN_JOBS || text.len() < ID_LENGTH),
+            Word::Part(_) => {
+                *comes_back || !are_jobs && (numbered < MIN_JOBS || text.len() < ID_LENGTH)
+            }
         });
         let mut groups = BTreeMap::<_, Vec<_>>::new();
-        for (worker, (word, rest)) in rows.iter().filter_map(|(worker, words)| Some((*worker, words.split_first()?))) {
-            groups.entry(Some(word.text()).filter(|it| plain.contains_key(it))).or_default().push((worker, rest));
+        for (worker, (word, rest)) in
+            rows.iter().filter_map(|(worker, words)| Some((*worker, words.split_first()?)))
+        {
+            groups
+                .entry(Some(word.text()).filter(|it| plain.contains_key(it)))
+                .or_default()
+                .push((worker, rest));
         }
         let data = groups.remove(&None).map(|rows| Box::new(Self::learn(&rows, shared)));
-        let names = groups.into_iter().filter_map(|(name, rows)| Some((name?.to_owned(), Self::learn(&rows, shared))));
+        let names = groups
+            .into_iter()
+            .filter_map(|(name, rows)| Some((name?.to_owned(), Self::learn(&rows, shared))));
         Self { names: names.collect(), data, has_plain_data: plain.len() < count }
     }
 
@@ -143,7 +159,9 @@ impl Node {
         is_numbered(word.text())
             || match word {
                 Word::Value(_) => has_data || node.is_none_or(|it| it.names.is_empty()),
-                Word::Part(text) => node.is_some_and(|it| it.has_plain_data) || has_data && text.len() >= ID_LENGTH,
+                Word::Part(text) => {
+                    node.is_some_and(|it| it.has_plain_data) || has_data && text.len() >= ID_LENGTH
+                }
             }
     }
 }
@@ -152,14 +170,21 @@ impl Vocabulary {
     pub(crate) fn learn<'a>(operations: impl IntoIterator<Item = &'a Operation>) -> Self {
         let mut forms = BTreeMap::<_, Vec<_>>::new();
         for operation in operations {
-            forms.entry(form(operation)).or_default().push((operation.route.worker, words(&operation.request).0));
+            forms
+                .entry(form(operation))
+                .or_default()
+                .push((operation.route.worker, words(&operation.request).0));
         }
         let (mut seen, mut shared) = (BTreeSet::new(), BTreeSet::new());
         for rows in forms.values() {
-            let own = BTreeSet::from_iter(rows.iter().flat_map(|it| &it.1).map(|it| it.text().trim_end_matches(SEPARATORS)));
+            let own = BTreeSet::from_iter(
+                rows.iter().flat_map(|it| &it.1).map(|it| it.text().trim_end_matches(SEPARATORS)),
+            );
             shared.extend(own.into_iter().filter(|it| !seen.insert(*it)));
         }
-        let learn = |rows: &Vec<(usize, Vec<_>)>| Node::learn(&Vec::from_iter(rows.iter().map(|it| (it.0, &it.1[..]))), &shared);
+        let learn = |rows: &Vec<(usize, Vec<_>)>| {
+            Node::learn(&Vec::from_iter(rows.iter().map(|it| (it.0, &it.1[..]))), &shared)
+        };
         Self(forms.iter().map(|(form, rows)| (form.clone(), learn(rows))).collect())
     }
 
@@ -171,7 +196,11 @@ impl Vocabulary {
             let known = node.and_then(|it| it.names.get(word.text()));
             let is_data = known.is_none() && Node::is_data(node, word);
             node = if is_data { node.and_then(|it| it.data.as_deref()) } else { known };
-            parts.push(if is_data { blank(if let Word::Part(text) = word { text } else { "" }) } else { word.text().to_owned() });
+            parts.push(if is_data {
+                blank(if let Word::Part(text) = word { text } else { "" })
+            } else {
+                word.text().to_owned()
+            });
         }
         let mut details = parts.split_off(first);
         details.retain(|it| it != "#");
@@ -179,17 +208,30 @@ impl Vocabulary {
         // A commit is told from others by the last change of its transaction, and by its changes of the schema.
         let subject = commits.iter().rfind(|it| it.lock.is_none()).unwrap_or(request);
         details.extend(commits.iter().filter(|it| it.changes_schema).map(|it| it.program.clone()));
-        let target = subject.accesses.iter().min_by_key(|it| !it.is_write).map_or("", |it| &it.name);
+        let target =
+            subject.accesses.iter().min_by_key(|it| !it.is_write).map_or("", |it| &it.name);
         let target = match (subject.is_on_tables, commits.is_empty()) {
             (true, _) => target.to_owned(),
             (_, true) => parts.concat(),
             _ => without_numbers(target),
         };
-        let hash = if subject.program.is_empty() { String::new() } else { format!(" ({:04x})", subject.digest) };
+        let hash = if subject.program.is_empty() {
+            String::new()
+        } else {
+            format!(" ({:04x})", subject.digest)
+        };
         let name = format!("{} {target}", request.verb).trim().to_owned() + &hash;
-        let status = status.filter(|_| request.empty_reply == EmptyReply::Unknown && *effect == Effect::Change);
+        let status = status
+            .filter(|_| request.empty_reply == EmptyReply::Unknown && *effect == Effect::Change);
         let details = details.join(" ") + &subject.program;
-        Step { role: route.role, service: route.service, name: secrets::mask(&name).into_owned(), details, effect: *effect, status }
+        Step {
+            role: route.role,
+            service: route.service,
+            name: secrets::mask(&name).into_owned(),
+            details,
+            effect: *effect,
+            status,
+        }
     }
 }
 

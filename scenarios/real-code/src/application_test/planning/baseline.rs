@@ -1,13 +1,13 @@
 //! The checked run without faults, which shows whether a test can prove anything.
 
 use super::survey::Survey;
+use crate::RealError;
 use crate::application_test::checking::outcome::Verdict;
 use crate::application_test::description::application::failure;
 use crate::application_test::description::config::PROGRESS;
 use crate::application_test::description::ticks::ticks;
-use crate::application_test::running::{Case, History, Mode, Run, Runner};
 use crate::application_test::observation::Step;
-use crate::RealError;
+use crate::application_test::running::{Case, History, Mode, Run, Runner};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -28,9 +28,16 @@ pub(crate) fn baseline(runner: &mut Runner<'_>, survey: &mut Survey) -> Result<R
 /// Why a pass would prove too little, if a check is what gives the workers some of their
 /// work. The survey runs no checks, so no fault is aimed at that work.
 pub(crate) fn unsurveyed_work(survey: &Survey, baseline: &History) -> Option<String> {
-    let known = BTreeSet::from_iter(survey.histories().flat_map(|it| survey.trace(it).steps).map(Step::request));
-    let during_checks = baseline.operations().iter().filter(|it| baseline.checks.iter().any(|check| check.contains(&it.at)));
-    let mut steps = during_checks.filter(|it| survey.focus.covers(it)).map(|it| survey.vocabulary.step(it).request());
+    let known = BTreeSet::from_iter(
+        survey.histories().flat_map(|it| survey.trace(it).steps).map(Step::request),
+    );
+    let during_checks = baseline
+        .operations()
+        .iter()
+        .filter(|it| baseline.checks.iter().any(|check| check.contains(&it.at)));
+    let mut steps = during_checks
+        .filter(|it| survey.focus.covers(it))
+        .map(|it| survey.vocabulary.step(it).request());
     let step = steps.find(|it| !known.contains(it))?;
     Some(format!(
         "only an invariant makes the workers send `{}`, so no fault is aimed at that work; also \
@@ -77,5 +84,9 @@ pub(crate) fn diagnose(
     }
     let why = "a fault could hit no step of the work; shorten `warm_up`, or give work to a worker \
                that is not `reliable`";
-    Ok(survey.trace(&survey.history).points(survey.history.start).is_empty().then(|| why.to_owned()))
+    Ok(survey
+        .trace(&survey.history)
+        .points(survey.history.start)
+        .is_empty()
+        .then(|| why.to_owned()))
 }

@@ -57,7 +57,10 @@ pub(super) struct Target {
 
 impl Target {
     pub(super) fn new(message: &Arc<Message>, step: &Step) -> Self {
-        Self { message: Arc::clone(message), site: Site { step: step.name.clone(), position: None } }
+        Self {
+            message: Arc::clone(message),
+            site: Site { step: step.name.clone(), position: None },
+        }
     }
 
     /// The fault, if it applies to this message. It is shortened to what must be tolerated.
@@ -73,7 +76,11 @@ impl Target {
         };
         let fault = Fault::at(&self.message, action, false);
         let limit = fault.limit(application).filter(|_| applies)?;
-        Some(Fault { action: action.resized(action.size().min(limit)), site: Some(self.site.clone()), ..fault })
+        Some(Fault {
+            action: action.resized(action.size().min(limit)),
+            site: Some(self.site.clone()),
+            ..fault
+        })
     }
 }
 
@@ -97,27 +104,41 @@ pub(super) fn is_distinct(application: &Application, history: &History, fault: &
 }
 
 /// The messages of a run after a time. Each has a rank, which is 0 for the first of its step, and that step.
-pub(super) fn targets(survey: &Survey, history: &History, after: Time) -> Vec<(usize, Step, Target)> {
+pub(super) fn targets(
+    survey: &Survey,
+    history: &History,
+    after: Time,
+) -> Vec<(usize, Step, Target)> {
     let (trace, mut all) = (survey.trace(history), Vec::new());
     let (mut seen, mut previous, mut taken) = (BTreeSet::new(), BTreeMap::new(), BTreeMap::new());
     // The last operation of a step has no successor that could repair its work.
-    let last = BTreeMap::from_iter(trace.iter().filter(|_| !history.has_work_left).map(|(it, step)| (step, it.at)));
+    let last = BTreeMap::from_iter(
+        trace.iter().filter(|_| !history.has_work_left).map(|(it, step)| (step, it.at)),
+    );
     let mut repeats = 0..MAX_REPEATS;
     let is_target = |it: &Operation| !it.route.is_reliable && it.end() > after;
     for (operation, step) in trace.iter().filter(|it| is_target(it.0)) {
         let worker = operation.route.worker;
         let before = previous.insert(worker, step);
-        let is_new = [(step, None, None), (step, before, None), (step, None, Some(worker))].map(|it| seen.insert(it));
-        let rank = is_new.iter().position(|it| *it).or((last.get(step) == Some(&operation.at)).then_some(1));
+        let is_new = [(step, None, None), (step, before, None), (step, None, Some(worker))]
+            .map(|it| seen.insert(it));
+        let rank = is_new
+            .iter()
+            .position(|it| *it)
+            .or((last.get(step) == Some(&operation.at)).then_some(1));
         // A fault between two points is like one at the first of them.
         let earlier = taken.get(&worker).copied().unwrap_or(step);
         let later = if survey.steps.contains(step) { step } else { earlier };
         taken.insert(worker, later);
-        let Some(rank) = rank.or(repeats.next().filter(|_| rank.is_none()).map(|_| 3)) else { continue };
+        let Some(rank) = rank.or(repeats.next().filter(|_| rank.is_none()).map(|_| 3)) else {
+            continue;
+        };
         let rank = 2 * rank + if operation.effect == Effect::Chatter { 5 } else { 0 };
         for (message, site) in [(&operation.asked, earlier), (&operation.answered, later)] {
             let message = message.as_ref().filter(|it| it.sent > after);
-            all.extend(message.map(|it| (rank, step.clone(), Target::new(it, if it.is_unanswered { later } else { site }))));
+            all.extend(message.map(|it| {
+                (rank, step.clone(), Target::new(it, if it.is_unanswered { later } else { site }))
+            }));
         }
     }
     all
@@ -130,10 +151,17 @@ pub(super) fn all_faults(application: &Application, survey: &Survey) -> Vec<Faul
     for (number, (is_request, action)) in FAULTS.into_iter().enumerate() {
         let sizes = if action.size() == 1 { survey.sizes.clone() } else { vec![action.size()] };
         for (size_rank, size) in sizes.into_iter().enumerate() {
-            for (position, (rank, _, target)) in targets.iter().filter(|it| it.2.message.is_request == is_request).enumerate() {
+            for (position, (rank, _, target)) in
+                targets.iter().filter(|it| it.2.message.is_request == is_request).enumerate()
+            {
                 let fault = target.fault(application, action.resized(size));
-                let fault = fault.filter(|it| is_distinct(application, &survey.history, it) && seen.insert(place(it)));
-                let (rank, backoff) = (number / FAULTS_PER_RANK + rank + 2 * size_rank, action.is_partition() && position % 2 == 0);
+                let fault = fault.filter(|it| {
+                    is_distinct(application, &survey.history, it) && seen.insert(place(it))
+                });
+                let (rank, backoff) = (
+                    number / FAULTS_PER_RANK + rank + 2 * size_rank,
+                    action.is_partition() && position % 2 == 0,
+                );
                 ranked.extend(fault.map(|fault| (rank, Fault { backoff, ..fault })));
             }
         }
@@ -148,8 +176,14 @@ pub(super) fn place(fault: &Fault) -> (u64, usize, usize, Action, u64) {
 }
 
 /// The cases with one fault that are not among the standard ones.
-pub(crate) fn enumerated(application: &Application, survey: &Survey, standard: &[Planned]) -> Vec<Case> {
+pub(crate) fn enumerated(
+    application: &Application,
+    survey: &Survey,
+    standard: &[Planned],
+) -> Vec<Case> {
     let mut seen = BTreeSet::from_iter(standard.iter().flat_map(|it| &it.case.faults).map(place));
-    let all = super::waits::further_faults(application, survey).into_iter().chain(all_faults(application, survey));
+    let all = super::waits::further_faults(application, survey)
+        .into_iter()
+        .chain(all_faults(application, survey));
     all.filter(|it| seen.insert(place(it))).map(|it| survey.base.with_faults(vec![it])).collect()
 }

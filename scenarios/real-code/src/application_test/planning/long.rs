@@ -24,8 +24,11 @@ const LEASE_STEPS: u64 = 600_000;
 const LEASED_POINTS: usize = 4;
 
 /// The last point on each server, which comes after the workers have started.
-pub(super) fn last_of_each_service<'a, 'b>(points: &'b [Point<'a>]) -> impl Iterator<Item = &'b Point<'a>> {
-    let mut all = Vec::from_iter(points.iter().filter(|it| it.operation.route.party == Party::Server));
+pub(super) fn last_of_each_service<'a, 'b>(
+    points: &'b [Point<'a>],
+) -> impl Iterator<Item = &'b Point<'a>> {
+    let mut all =
+        Vec::from_iter(points.iter().filter(|it| it.operation.route.party == Party::Server));
     all.sort_by_key(|it| (it.phase == Phase::Work, it.operation.end()));
     let mut services = BTreeSet::new();
     all.into_iter().rev().filter(move |it| services.insert(it.operation.route.service))
@@ -38,15 +41,25 @@ pub(super) fn outages(application: &Application, points: &[Point<'_>]) -> Vec<Fa
 
 /// After a first outage, the longest one that is affordable, if that is much longer. Also returns a
 /// sentence if its cost has shortened it.
-pub(crate) fn longer_outage(application: &Application, run: &Run) -> (Option<Case>, Option<String>) {
-    let [fault @ Fault { action: Action::RestartServer(_, FIRST_OUTAGE), .. }] = &run.case.faults[..] else {
+pub(crate) fn longer_outage(
+    application: &Application,
+    run: &Run,
+) -> (Option<Case>, Option<String>) {
+    let [fault @ Fault { action: Action::RestartServer(_, FIRST_OUTAGE), .. }] =
+        &run.case.faults[..]
+    else {
         return (None, None);
     };
     let (steps, of_fault) = (run.history.steps, run.history.fault_steps.max(1));
     let allowed = OUTAGE_STEPS.max(OUTAGE_FACTOR * steps.saturating_sub(of_fault));
     let wanted = LONGEST_OUTAGE.min(fault.limit(application).unwrap_or_default());
-    let affordable = (u64::from(FIRST_OUTAGE / SECOND) * allowed / of_fault * u64::from(SECOND)).min(wanted.into()) as Ticks;
-    let size = if affordable == wanted || affordable >= 2 * FIRST_OUTAGE { affordable } else { FIRST_OUTAGE };
+    let affordable = (u64::from(FIRST_OUTAGE / SECOND) * allowed / of_fault * u64::from(SECOND))
+        .min(wanted.into()) as Ticks;
+    let size = if affordable == wanted || affordable >= 2 * FIRST_OUTAGE {
+        affordable
+    } else {
+        FIRST_OUTAGE
+    };
     let longer = Fault { action: fault.action.resized(size), ..fault.clone() };
     let (server, length) = (application.target_name(fault.peer), seconds(duration(size)));
     let note = (size < wanted).then(|| format!("The longest outage of {server} lasts {length}, because a longer one is costly to simulate."));
@@ -55,20 +68,40 @@ pub(crate) fn longer_outage(application: &Application, run: &Run) -> (Option<Cas
 
 /// Crashes and pauses under a claim that lasts for minutes, with checks after it has expired. Also returns
 /// a sentence if some are too costly.
-pub(super) fn beyond_leases(application: &Application, survey: &Survey, work: &[&Point<'_>]) -> (Vec<Case>, Option<String>) {
+pub(super) fn beyond_leases(
+    application: &Application,
+    survey: &Survey,
+    work: &[&Point<'_>],
+) -> (Vec<Case>, Option<String>) {
     let (mut crashes, mut pauses) = (Vec::new(), Vec::new());
     for (index, grant) in work.iter().enumerate() {
         let request = &grant.operation.request;
         // The expiry of a cache entry is no claim.
-        let may_claim = grant.operation.is_visible() && (request.is_claim || !request.program.is_empty());
-        let lease = request.leases.iter().map(|it| ticks(*it)).max().filter(|it| *it > USUAL_LEASE && may_claim);
+        let may_claim =
+            grant.operation.is_visible() && (request.is_claim || !request.program.is_empty());
+        let lease = request
+            .leases
+            .iter()
+            .map(|it| ticks(*it))
+            .max()
+            .filter(|it| *it > USUAL_LEASE && may_claim);
         let Some(lease) = lease else { continue };
-        let held = work[index..].iter().filter(|it| it.key.step.role == grant.key.step.role && !it.operation.is_uncommitted);
+        let held = work[index..]
+            .iter()
+            .filter(|it| it.key.step.role == grant.key.step.role && !it.operation.is_uncommitted);
         for point in held.take(LEASED_POINTS) {
             let late = Case { settle_ms: survey.base.settle_ms + lease, ..survey.base.clone() };
-            crashes.extend(point.after(application, Action::Crash).map(|it| (lease, late.with_faults(vec![it]))));
+            crashes.extend(
+                point
+                    .after(application, Action::Crash)
+                    .map(|it| (lease, late.with_faults(vec![it]))),
+            );
             let pause = point.after(application, Action::Pause(lease + survey.sizes[0]));
-            pauses.extend(pause.filter(|it| it.action.size() > lease).map(|it| (lease, survey.base.with_faults(vec![it]))));
+            pauses.extend(
+                pause
+                    .filter(|it| it.action.size() > lease)
+                    .map(|it| (lease, survey.base.with_faults(vec![it]))),
+            );
         }
     }
     let (mut cases, mut spent, mut omitted) = (Vec::new(), 0, None);
@@ -83,6 +116,11 @@ pub(super) fn beyond_leases(application: &Application, survey: &Survey, work: &[
             cases.push(case);
         }
     }
-    let note = |lease| format!("Some faults under a lease of {} are not followed until it expires, because that is costly to simulate.", seconds(duration(lease)));
+    let note = |lease| {
+        format!(
+            "Some faults under a lease of {} are not followed until it expires, because that is costly to simulate.",
+            seconds(duration(lease))
+        )
+    };
     (cases, omitted.map(note))
 }

@@ -3,9 +3,9 @@
 //! Such a step changes something, or is the read that leads up to a change. Earlier reads are not
 //! points, because a fault after the last one leaves them all stale.
 
+use crate::application_test::description::ticks::{SECOND, duration};
 use crate::application_test::observation::{Effect, Focus, Operation, Party, Step, Vocabulary};
 use crate::application_test::running::LATE_LEAD;
-use crate::application_test::description::ticks::{SECOND, duration};
 use locklab_protocols::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,7 +53,11 @@ pub(super) struct Trace<'a> {
 }
 
 impl<'a> Trace<'a> {
-    pub(super) fn new(operations: &'a [Operation], vocabulary: &Vocabulary, focus: &'a Focus) -> Self {
+    pub(super) fn new(
+        operations: &'a [Operation],
+        vocabulary: &Vocabulary,
+        focus: &'a Focus,
+    ) -> Self {
         Self { operations, steps: operations.iter().map(|it| vocabulary.step(it)).collect(), focus }
     }
 
@@ -68,9 +72,16 @@ impl<'a> Trace<'a> {
             occurrences.entry(step).or_default().push(operation);
         }
         let is_work = |it: &Operation| self.focus.covers(it) && !it.changes_schema();
-        let begins = BTreeMap::from_iter(self.operations.iter().rev().filter(|it| is_work(it)).map(|it| (it.route.worker, it.at)));
+        let begins = BTreeMap::from_iter(
+            self.operations
+                .iter()
+                .rev()
+                .filter(|it| is_work(it))
+                .map(|it| (it.route.worker, it.at)),
+        );
         let earliest = begins.values().min().copied().unwrap_or_default();
-        let is_early = |it: &Operation| it.at < begins.get(&it.route.worker).copied().unwrap_or(earliest);
+        let is_early =
+            |it: &Operation| it.at < begins.get(&it.route.worker).copied().unwrap_or(earliest);
         let later = resources(self.operations.iter().filter(|it| !is_early(it)));
         // When the last few transactions before each worker's work begin.
         let mut lead_ins = BTreeMap::<_, (usize, Time)>::new();
@@ -79,7 +90,8 @@ impl<'a> Trace<'a> {
             *count += usize::from(!it.is_uncommitted);
             *from = if *count <= LEAD_IN { it.at } else { *from };
         }
-        let leads_in = |it: &&Operation| lead_ins.get(&it.route.worker).is_some_and(|own| it.at >= own.1);
+        let leads_in =
+            |it: &&Operation| lead_ins.get(&it.route.worker).is_some_and(|own| it.at >= own.1);
         let is_central = |it: &Operation| is_work(it) || it.request.is_claim && !it.is_denied();
         let central = resources(self.operations.iter().filter(|it| is_central(it)));
         let end = self.operations.last().map_or(Time::ZERO, |it| it.at);
@@ -87,16 +99,26 @@ impl<'a> Trace<'a> {
             let mut by_worker = BTreeMap::<_, Vec<_>>::new();
             all.iter().for_each(|it| by_worker.entry(it.route.worker).or_default().push(*it));
             let (first, service) = (all[0], all[0].route.service);
-            let writes = |known: &BTreeSet<_>| first.writes().any(|name| known.contains(&(service, name)));
-            let recurs = by_worker.values().any(|own| own.len() > 1 && !is_early(own[own.len() - 1]));
+            let writes =
+                |known: &BTreeSet<_>| first.writes().any(|name| known.contains(&(service, name)));
+            let recurs =
+                by_worker.values().any(|own| own.len() > 1 && !is_early(own[own.len() - 1]));
             // The values of a call are its payload, but a heartbeat in a server has the time.
-            let is_alike = |a: &Operation, b: &Operation| a.writes().eq(b.writes()) && (a.route.party == Party::Server || a.request.values == b.request.values);
+            let is_alike = |a: &Operation, b: &Operation| {
+                a.writes().eq(b.writes())
+                    && (a.route.party == Party::Server || a.request.values == b.request.values)
+            };
             let is_steady = |own: &Vec<&Operation>| own.iter().all(|it| is_alike(it, own[0]));
             let keeps_beating = |own: &Vec<&Operation>| match own[..] {
-                [.., before, last] => own.len() >= MIN_BEATS && end.since(last.at) <= last.at.since(before.at) * 3 + duration(SECOND),
+                [.., before, last] => {
+                    own.len() >= MIN_BEATS
+                        && end.since(last.at) <= last.at.since(before.at) * 3 + duration(SECOND)
+                }
                 _ => false,
             };
-            let begins_job = !first.changes_schema() && all.iter().any(leads_in) && (is_central(first) || writes(&later));
+            let begins_job = !first.changes_schema()
+                && all.iter().any(leads_in)
+                && (is_central(first) || writes(&later));
             if is_early(first) && !recurs && !begins_job {
                 Phase::StartUp
             } else if by_worker.values().all(is_steady)
@@ -118,8 +140,12 @@ impl<'a> Trace<'a> {
         // The last read of each connection and of each worker, and the last change of each worker.
         let (mut on_connection, mut of_worker) = (BTreeMap::new(), BTreeMap::new());
         let mut changes = BTreeMap::<_, (&Operation, &Step, usize)>::new();
-        let is_target = |it: &Operation| !it.route.is_reliable && it.conclusion().is_some_and(|it| it.sent > after);
-        for (operation, step) in self.iter().filter(|it| it.0.effect != Effect::Chatter && is_target(it.0)) {
+        let is_target = |it: &Operation| {
+            !it.route.is_reliable && it.conclusion().is_some_and(|it| it.sent > after)
+        };
+        for (operation, step) in
+            self.iter().filter(|it| it.0.effect != Effect::Chatter && is_target(it.0))
+        {
             let (route, phase) = (operation.route, phases[step]);
             if !operation.is_visible() {
                 if phase == Phase::StartUp {
@@ -132,11 +158,14 @@ impl<'a> Trace<'a> {
             let mut occurrence = 0;
             if phase != Phase::Heartbeat {
                 let own = on_connection.remove(&route.connection);
-                let (read, next) = (own.or(of_worker.remove(&route.worker)), own.map(|_| step.clone()));
+                let (read, next) =
+                    (own.or(of_worker.remove(&route.worker)), own.map(|_| step.clone()));
                 if let Some((operation, step)) = read.filter(|_| phase == Phase::Work) {
                     points.add(Point { key: Key { next, ..Key::of(step) }, operation, phase });
                 }
-                let previous = changes.get(&route.worker).filter(|(other, own, _)| *own == step && continues_batch(other, operation));
+                let previous = changes
+                    .get(&route.worker)
+                    .filter(|(other, own, _)| *own == step && continues_batch(other, operation));
                 occurrence = previous.map_or(0, |it| (it.2 + 1).min(BATCH_POINTS - 1));
                 changes.insert(route.worker, (operation, step, occurrence));
             }
@@ -193,12 +222,17 @@ impl<'a> Points<'a> {
 /// transaction leaves the same data, and nothing else can see its changes.
 pub(super) fn one_per_transaction<'a, 'b>(points: &[&'b Point<'a>]) -> Vec<&'b Point<'a>> {
     let mut open = BTreeSet::new();
-    points.iter().copied().filter(|it| !it.operation.is_uncommitted || open.insert(it.operation.transaction)).collect()
+    points
+        .iter()
+        .copied()
+        .filter(|it| !it.operation.is_uncommitted || open.insert(it.operation.transaction))
+        .collect()
 }
 
 /// The last point of each transaction. An operation outside one is its own transaction.
 pub(super) fn transaction_ends<'a, 'b>(points: &[&'b Point<'a>]) -> Vec<&'b Point<'a>> {
     let mut seen = BTreeSet::new();
-    let ends = points.iter().rev().filter(|it| it.operation.transaction.is_none_or(|id| seen.insert(id)));
+    let ends =
+        points.iter().rev().filter(|it| it.operation.transaction.is_none_or(|id| seen.insert(id)));
     Vec::from_iter(ends.copied()).into_iter().rev().collect()
 }

@@ -9,7 +9,7 @@ use super::survey::Survey;
 use crate::application_test::description::application::Application;
 use crate::application_test::description::ticks::{MAX_SIZE, ticks};
 use crate::application_test::observation::{Effect, Operation, Party, Step};
-use crate::application_test::running::{Fault, LATE_LEAD};
+use crate::application_test::running::{Fault, LATE_LEAD, Site};
 use crate::campaign::fault::Action;
 use locklab_protocols::time::Time;
 use locklab_virtual_time::ConnectionId;
@@ -61,17 +61,26 @@ struct Finder<'a> {
 
 impl<'a> Finder<'a> {
     fn new(trace: &'a Trace<'a>) -> Self {
-        let (mut uses, mut written, mut connections) = (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new(), BTreeMap::<_, Vec<_>>::new());
-        for (index, it) in trace.operations.iter().enumerate().filter(|it| it.1.effect != Effect::Chatter) {
+        let (mut uses, mut written, mut connections) =
+            (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new(), BTreeMap::<_, Vec<_>>::new());
+        for (index, it) in
+            trace.operations.iter().enumerate().filter(|it| it.1.effect != Effect::Chatter)
+        {
             connections.entry(it.route.connection).or_default().push(index);
             if it.route.party == Party::Server && it.asked.is_some() {
-                it.accesses().for_each(|access| uses.entry((it.route.service, &*access.name)).or_default().push(index));
+                it.accesses().for_each(|access| {
+                    uses.entry((it.route.service, &*access.name)).or_default().push(index)
+                });
                 written.extend(it.writes().map(|name| (it.route.service, name)));
             }
         }
         let mut pools = BTreeMap::<_, BTreeMap<_, _>>::new();
         for it in trace.operations {
-            pools.entry((it.route.worker, it.route.service)).or_default().entry(it.route.connection).or_insert(it.at);
+            pools
+                .entry((it.route.worker, it.route.service))
+                .or_default()
+                .entry(it.route.connection)
+                .or_insert(it.at);
         }
         Self { trace, uses, written, connections, pools }
     }
@@ -79,13 +88,27 @@ impl<'a> Finder<'a> {
     /// A change with what it relies on: the rest of its transaction so far, or else the last read before it.
     fn context(&self, held: usize) -> Vec<usize> {
         let (operations, own) = (self.trace.operations, &self.trace.operations[held]);
-        let earlier = || self.connections[&own.route.connection].iter().rev().copied().skip_while(|it| *it >= held);
+        let earlier = || {
+            self.connections[&own.route.connection]
+                .iter()
+                .rev()
+                .copied()
+                .skip_while(|it| *it >= held)
+        };
         let mut context = vec![held];
-        context.extend(earlier().take_while(|it| own.transaction.is_some() && operations[*it].transaction == own.transaction));
+        context.extend(earlier().take_while(|it| {
+            own.transaction.is_some() && operations[*it].transaction == own.transaction
+        }));
         if context.iter().all(|it| operations[*it].effect != Effect::Read) {
-            let of_worker = (0..held).rev().take(MAX_USES).filter(|it| operations[*it].route.worker == own.route.worker);
+            let of_worker = (0..held)
+                .rev()
+                .take(MAX_USES)
+                .filter(|it| operations[*it].route.worker == own.route.worker);
             let mut recent = earlier().take(MAX_USES).chain(of_worker);
-            context.extend(recent.find(|it| operations[*it].effect == Effect::Read && operations[*it].route.party == Party::Server));
+            context.extend(recent.find(|it| {
+                operations[*it].effect == Effect::Read
+                    && operations[*it].route.party == Party::Server
+            }));
         }
         context
     }
@@ -96,13 +119,26 @@ impl<'a> Finder<'a> {
         all.get(all.partition_point(|it| *it <= index)).map(|it| &self.trace.steps[*it])
     }
 
+    /// Whether two equal reads lead to different steps. The end of a run is not a step.
+    fn takes_another_path(&self, later: usize, earlier: usize) -> bool {
+        let operations = self.trace.operations;
+        let is_cut_off =
+            operations[operations.len() - 1].at.since(operations[later].at) <= LATE_LEAD;
+        self.successor(later) != self.successor(earlier)
+            && (self.successor(later).is_some() || !is_cut_off)
+    }
+
     /// Whether an operation can run while another waits. A connection that its worker opens later may only
     /// continue the same job. A later job on the same connection could use another one of a pool.
     fn is_independent(&self, rival: &Operation, held: usize) -> bool {
         let (own, route) = (&self.trace.operations[held], rival.route);
         let pool = &self.pools[&(route.worker, route.service)];
         match route.connection == own.route.connection {
-            true => pool.len() > 1 && rival.at.since(own.end()) > LATE_LEAD && (own.transaction.is_none() || rival.transaction != own.transaction),
+            true => {
+                pool.len() > 1
+                    && rival.at.since(own.end()) > LATE_LEAD
+                    && (own.transaction.is_none() || rival.transaction != own.transaction)
+            }
             false => route.worker != own.route.worker || pool[&route.connection] < own.at,
         }
     }
@@ -112,14 +148,29 @@ impl<'a> Finder<'a> {
         let (operations, mut all) = (self.trace.operations, Vec::new());
         for own in self.context(held) {
             let ours = &operations[own];
-            for resource in ours.accesses().map(|it| (ours.route.service, &*it.name)).filter(|it| self.written.contains(it)) {
-                let uses = self.uses.get(&resource).map_or(&[][..], |all| &all[all.partition_point(|it| *it <= held)..]);
-                for &index in uses.iter().take(MAX_USES).filter(|it| self.is_independent(&operations[**it], held)) {
+            for resource in ours
+                .accesses()
+                .map(|it| (ours.route.service, &*it.name))
+                .filter(|it| self.written.contains(it))
+            {
+                let uses = self
+                    .uses
+                    .get(&resource)
+                    .map_or(&[][..], |all| &all[all.partition_point(|it| *it <= held)..]);
+                for &index in uses
+                    .iter()
+                    .take(MAX_USES)
+                    .filter(|it| self.is_independent(&operations[**it], held))
+                {
                     let theirs = &operations[index];
                     let rivalry = match theirs.repeats_read(ours) {
-                        true if self.successor(index).is_some_and(|it| Some(it) != self.successor(own)) => Rivalry::Turning,
+                        true if self.takes_another_path(index, own) => Rivalry::Turning,
                         true => Rivalry::Twin,
-                        false if ours.writes().chain(theirs.writes()).any(|it| it == resource.1) => Rivalry::Conflict,
+                        false
+                            if ours.writes().chain(theirs.writes()).any(|it| it == resource.1) =>
+                        {
+                            Rivalry::Conflict
+                        }
                         false => continue,
                     };
                     all.push((index, rivalry));
@@ -135,10 +186,18 @@ impl<'a> Finder<'a> {
     fn waits(&self, held: usize) -> [Option<(Rivalry, Duration)>; 3] {
         let (operations, rivals) = (self.trace.operations, self.rivals(held));
         let wait = |index: usize| operations[index].end().since(operations[held].at);
-        let best = rivals.iter().map(|(index, rivalry)| (*rivalry, wait(*index))).filter(|it| it.1 <= MAX_WAIT).min();
+        let best = rivals
+            .iter()
+            .map(|(index, rivalry)| (*rivalry, wait(*index)))
+            .filter(|it| it.1 <= MAX_WAIT)
+            .min();
         let later = || rivals.iter().filter(|_| !operations[held].commits.is_empty());
         let reader_after = |time: Time| {
-            let reader = later().find(|(it, rivalry)| *rivalry == Rivalry::Conflict && operations[*it].request.effect == Effect::Read && operations[*it].at > time);
+            let reader = later().find(|(it, rivalry)| {
+                *rivalry == Rivalry::Conflict
+                    && operations[*it].request.effect == Effect::Read
+                    && operations[*it].at > time
+            });
             reader.map(|(it, rivalry)| (*rivalry, wait(*it))).filter(|it| it.1 <= MAX_WAIT)
         };
         let writer = later().find(|it| self.trace.steps[it.0] == self.trace.steps[held]);
@@ -151,11 +210,24 @@ fn candidates<'a>(finder: &Finder<'a>, after: Time) -> BTreeMap<&'a Step, Vec<us
     let (trace, mut occurrences) = (finder.trace, BTreeMap::<_, Vec<_>>::new());
     let phases = trace.phases();
     let mut begun = BTreeSet::new();
-    for (index, (it, step)) in trace.iter().enumerate().filter(|(_, it)| it.0.is_visible() || it.0.request.is_claim && !it.0.is_denied()) {
+    for (index, (it, step)) in trace
+        .iter()
+        .enumerate()
+        .filter(|(_, it)| it.0.is_visible() || it.0.request.is_claim && !it.0.is_denied())
+    {
         // The first lock of a transaction is worth holding back only after a read, which then goes stale.
         let is_first = it.is_uncommitted && begun.insert(it.transaction);
-        let follows_read = || finder.context(index)[1..].iter().any(|own| trace.operations[*own].transaction == it.transaction);
-        if (!is_first || follows_read()) && it.at > after && it.asked.is_some() && !it.route.is_reliable && phases[step] == Phase::Work {
+        let follows_read = || {
+            finder.context(index)[1..]
+                .iter()
+                .any(|own| trace.operations[*own].transaction == it.transaction)
+        };
+        if (!is_first || follows_read())
+            && it.at > after
+            && it.asked.is_some()
+            && !it.route.is_reliable
+            && phases[step] == Phase::Work
+        {
             occurrences.entry(step).or_default().push(index);
         }
     }
@@ -166,9 +238,15 @@ fn candidates<'a>(finder: &Finder<'a>, after: Time) -> BTreeMap<&'a Step, Vec<us
 pub(super) fn find(trace: &Trace<'_>, after: Time) -> Vec<Race> {
     let (finder, mut races) = (Finder::new(trace), Vec::new());
     for all in candidates(&finder, after).values() {
-        let waits = Vec::from_iter(all.iter().take(MAX_OCCURRENCES).map(|held| (*held, finder.waits(*held))));
-        let best = |kind: usize| waits.iter().filter_map(|(held, waits)| Some((waits[kind]?, *held))).min();
-        races.extend((0..3).filter_map(best).map(|((_, wait), held)| Race { held, wait: wait + MARGIN }));
+        let waits = Vec::from_iter(
+            all.iter().take(MAX_OCCURRENCES).map(|held| (*held, finder.waits(*held))),
+        );
+        let best = |kind: usize| {
+            waits.iter().filter_map(|(held, waits)| Some((waits[kind]?, *held))).min()
+        };
+        races.extend(
+            (0..3).filter_map(best).map(|((_, wait), held)| Race { held, wait: wait + MARGIN }),
+        );
     }
     races.sort_by_key(|it| (trace.operations[it.held].commits.is_empty(), it.held));
     races.dedup();
@@ -178,14 +256,23 @@ pub(super) fn find(trace: &Trace<'_>, after: Time) -> Vec<Race> {
 impl Race {
     /// The delay that brings it about. One that would outlast a lease is left to the pauses.
     fn fault(self, application: &Application, survey: &Survey, trace: &Trace<'_>) -> Option<Fault> {
-        let target = Target::new(trace.operations[self.held].asked.as_ref()?, &trace.steps[self.held]);
+        let target =
+            Target::new(trace.operations[self.held].asked.as_ref()?, &trace.steps[self.held]);
         let size = ticks(self.wait * 2).min(survey.lease.map_or(MAX_SIZE, |lease| lease - 1));
-        let fault = target.fault(application, Action::Delay(size)).filter(|it| it.action.size() >= ticks(self.wait))?;
-        Some(Fault { is_race: true, ..fault })
+        let fault = target
+            .fault(application, Action::Delay(size))
+            .filter(|it| it.action.size() >= ticks(self.wait))?;
+        let site = Some(Site { position: Some((Site::RACE, self.held)), ..target.site });
+        Some(Fault { is_race: true, site, ..fault })
     }
 }
 
-pub(super) fn faults(application: &Application, survey: &Survey, trace: &Trace<'_>, after: Time) -> Vec<Fault> {
+pub(super) fn faults(
+    application: &Application,
+    survey: &Survey,
+    trace: &Trace<'_>,
+    after: Time,
+) -> Vec<Fault> {
     find(trace, after).into_iter().filter_map(|it| it.fault(application, survey, trace)).collect()
 }
 
@@ -198,8 +285,10 @@ fn at_occurrences(
 ) -> Vec<(Rivalry, Fault)> {
     let trace = survey.trace(&survey.history);
     let finder = Finder::new(&trace);
-    let is_met = |it: &usize| trace.operations[*it].asked.as_ref().is_some_and(|it| fault.meets(it));
-    let alike = candidates(&finder, survey.history.start).into_values().find(|all| all.iter().any(is_met));
+    let is_met =
+        |it: &usize| trace.operations[*it].asked.as_ref().is_some_and(|it| fault.meets(it));
+    let alike =
+        candidates(&finder, survey.history.start).into_values().find(|all| all.iter().any(is_met));
     let race = |held| {
         let (rivalry, wait) = choose(finder.waits(held))?;
         Some((rivalry, Race { held, wait: wait + MARGIN }.fault(application, survey, &trace)?))
@@ -209,26 +298,38 @@ fn at_occurrences(
 
 /// The nearest race at each occurrence of the step of a fault.
 pub(super) fn repetitions(application: &Application, survey: &Survey, fault: &Fault) -> Vec<Fault> {
-    let nearest = |all: [Option<(Rivalry, Duration)>; 3]| all.into_iter().flatten().min_by_key(|it| it.1);
+    let nearest =
+        |all: [Option<(Rivalry, Duration)>; 3]| all.into_iter().flatten().min_by_key(|it| it.1);
     at_occurrences(application, survey, fault, nearest).into_iter().map(|it| it.1).collect()
 }
 
 /// Further attempts at a race whose run has missed the rival. Holding a request back can change what a client
 /// asks next. The request then waits as long as it may, and that run shows when a rival really comes.
-pub(super) fn retries(application: &Application, survey: &Survey, run: &[Operation], fault: &Fault) -> Option<Vec<Fault>> {
+pub(super) fn retries(
+    application: &Application,
+    survey: &Survey,
+    run: &[Operation],
+    fault: &Fault,
+) -> Option<Vec<Fault>> {
     // In the run, the request may never arrive.
     let trace = &survey.trace(&survey.history);
     let operations = trace.operations;
-    let held = operations.iter().position(|it| it.asked.as_ref().is_some_and(|it| fault.meets(it)))?;
-    let context = Vec::from_iter(Finder::new(trace).context(held).into_iter().skip(1).map(|it| &operations[it]));
+    let held =
+        operations.iter().position(|it| it.asked.as_ref().is_some_and(|it| fault.meets(it)))?;
+    let context = Vec::from_iter(
+        Finder::new(trace).context(held).into_iter().skip(1).map(|it| &operations[it]),
+    );
     // A request that holds locks would keep its rivals out.
     if context.iter().any(|it| it.is_visible() || it.request.is_claim) {
         return None;
     }
     let own = &operations[held];
-    let is_twin = |it: &&Operation| it.at > own.at && context.iter().any(|read| it.repeats_read(read));
+    let is_twin =
+        |it: &&Operation| it.at > own.at && context.iter().any(|read| it.repeats_read(read));
     let wait = ticks(run.iter().find(is_twin)?.end().since(own.at) + MARGIN);
-    let longest = ticks(MAX_WAIT).min(survey.lease.map_or(MAX_SIZE, |lease| lease - 1)).min(fault.limit(application)?);
+    let longest = ticks(MAX_WAIT)
+        .min(survey.lease.map_or(MAX_SIZE, |lease| lease - 1))
+        .min(fault.limit(application)?);
     let resized = |fault: &Fault, size| Fault { action: Action::Delay(size), ..fault.clone() };
     match fault.action.size() {
         size if size == longest => (wait < size).then(|| vec![resized(fault, wait)]),

@@ -9,11 +9,11 @@
 use super::standard::Standard;
 use super::survey::{HORIZON, LEAD, Survey, changes};
 use super::tier::Tier;
+use crate::RealError;
 use crate::application_test::description::application::Application;
 use crate::application_test::description::ticks::{duration, ticks};
 use crate::application_test::observation::{Operation, Step};
 use crate::application_test::running::{Case, Fault, History, Mode, Runner};
-use crate::RealError;
 use locklab_protocols::time::Time;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,7 +47,11 @@ impl Survey {
     }
 
     /// The workers of each change in a run, between two times.
-    fn authors(&self, history: &History, times: impl RangeBounds<Time>) -> BTreeMap<Step, Vec<usize>> {
+    fn authors(
+        &self,
+        history: &History,
+        times: impl RangeBounds<Time>,
+    ) -> BTreeMap<Step, Vec<usize>> {
         let mut all = BTreeMap::<_, Vec<_>>::new();
         for change in changes(history).filter(|it| times.contains(&it.at)) {
             all.entry(self.vocabulary.step(change)).or_default().push(change.route.worker);
@@ -58,15 +62,22 @@ impl Survey {
     /// Whether the jumps of a probe have made a worker start again, or take over from another. It then repeats
     /// a change that each worker makes only once, as an election, or one that only one worker keeps making.
     fn restarts_timers(&self, application: &Application, probe: &History) -> bool {
-        let (Some(survey), Some(&jump)) = (self.histories().next(), probe.jumps.first()) else { return false };
+        let (Some(survey), Some(&jump)) = (self.histories().next(), probe.jumps.first()) else {
+            return false;
+        };
         let settled = survey.start + survey.end.since(survey.start) / 4;
         let (early, late) = (self.authors(survey, ..settled), self.authors(survey, settled..));
         let before = self.authors(probe, ..jump);
         let is_takeover = |(step, workers): (&Step, &Vec<usize>)| {
             let Some(first) = before.get(step) else { return false };
             match late.get(step).map(Vec::as_slice) {
-                None => early.get(step).is_some_and(|all| BTreeSet::from_iter(all).len() == all.len() && all.len() < first.len() + workers.len()),
-                Some(all @ [leader, _, _, ..]) if all.iter().all(|it| it == leader) => workers.iter().any(|it| it != leader),
+                None => early.get(step).is_some_and(|all| {
+                    BTreeSet::from_iter(all).len() == all.len()
+                        && all.len() < first.len() + workers.len()
+                }),
+                Some(all @ [leader, _, _, ..]) if all.iter().all(|it| it == leader) => {
+                    workers.iter().any(|it| it != leader)
+                }
                 Some(_) => false,
             }
         };
@@ -78,10 +89,15 @@ impl Survey {
 
 fn probe(runner: &mut Runner<'_>, survey: &Survey, case: Case) -> Result<Hints, RealError> {
     let history = runner.run_in(case.clone(), Mode::Probe)?.history;
-    let usual = BTreeSet::from_iter(survey.histories().flat_map(History::operations).map(|it| survey.request_of(it)));
+    let usual = BTreeSet::from_iter(
+        survey.histories().flat_map(History::operations).map(|it| survey.request_of(it)),
+    );
     let (mut known, mut steps) = (usual.clone(), [BTreeSet::new(), BTreeSet::new()]);
     for operation in history.operations() {
-        let (jumps, step) = (history.jumps.iter().filter(|at| **at <= operation.at).count(), survey.request_of(operation));
+        let (jumps, step) = (
+            history.jumps.iter().filter(|at| **at <= operation.at).count(),
+            survey.request_of(operation),
+        );
         if known.insert(step.clone()) && jumps > 1 && survey.focus.covers(operation) {
             steps[jumps - 2].insert(step);
         }
@@ -90,7 +106,11 @@ fn probe(runner: &mut Runner<'_>, survey: &Survey, case: Case) -> Result<Hints, 
     if history.probe_failure.is_none() && survey.restarts_timers(runner.application, &history) {
         let end = Time::ZERO + LONG_WAIT;
         let wait = runner.run_in(case, Mode::Seek(end, end, &|_| false))?.history;
-        let work = wait.operations().iter().filter(|it| survey.focus.covers(it)).map(|it| survey.request_of(it));
+        let work = wait
+            .operations()
+            .iter()
+            .filter(|it| survey.focus.covers(it))
+            .map(|it| survey.request_of(it));
         steps[0].extend(work.filter(|it| !usual.contains(it)));
         gave_up = Some(wait.end).filter(|at| *at < end && wait.has_work_left);
     }
@@ -125,12 +145,21 @@ impl Jobs<'_> {
 
     /// When each step first appears.
     fn first_times(&self, history: &History) -> BTreeMap<Step, Time> {
-        history.operations().iter().rev().filter_map(|it| Some((self.step_of(it)?, it.at))).collect()
+        history
+            .operations()
+            .iter()
+            .rev()
+            .filter_map(|it| Some((self.step_of(it)?, it.at)))
+            .collect()
     }
 
     /// The run without faults and the standard cases of a job that begins at about this time, and the
     /// steps that they cover.
-    fn cases_at(&self, runner: &mut Runner<'_>, time: Time) -> Result<(Vec<Case>, BTreeSet<Step>), RealError> {
+    fn cases_at(
+        &self,
+        runner: &mut Runner<'_>,
+        time: Time,
+    ) -> Result<(Vec<Case>, BTreeSet<Step>), RealError> {
         let application = runner.application;
         let case = self.case.with_warm_up(duration(ticks(time.since(Time::ZERO + LEAD))));
         let seek = Mode::Seek(Time::ZERO, time + LEAD * 6, &|it| self.step_of(it).is_some());
@@ -141,18 +170,31 @@ impl Jobs<'_> {
         let length_ms = ticks(history.end.since(history.start));
         let mut survey = Survey::of(application, (case, history), self.survey.focus.clone());
         survey.base.length_ms = length_ms;
-        let planned = Standard::plan(application, &survey).cases.into_iter().filter(|it| it.tier < Tier::Heartbeats);
+        let planned = Standard::plan(application, &survey)
+            .cases
+            .into_iter()
+            .filter(|it| it.tier < Tier::Heartbeats);
         // No pause at a read of the clock is long enough to reach the job's next time.
-        let is_at_job = |it: &Fault| Time(it.sent_ns) + Duration::from_secs(1) >= first && it.after_clock_reads == 0;
+        let is_at_job = |it: &Fault| {
+            Time(it.sent_ns) + Duration::from_secs(1) >= first && it.after_clock_reads == 0
+        };
         let cases = planned.map(|it| it.case).filter(|case| case.faults.iter().all(is_at_job));
         Ok(([survey.base].into_iter().chain(cases).collect(), times.into_keys().collect()))
     }
 
     /// The cases of all jobs that a run reaches, and a step that they leave untested.
-    fn cases(&self, runner: &mut Runner<'_>, [hourly, daily]: &[BTreeSet<Step>; 2]) -> Result<(Vec<Case>, Option<Step>), RealError> {
+    fn cases(
+        &self,
+        runner: &mut Runner<'_>,
+        [hourly, daily]: &[BTreeSet<Step>; 2],
+    ) -> Result<(Vec<Case>, Option<Step>), RealError> {
         let (end, missing) = (Time::ZERO + HORIZON, RefCell::new(self.steps.clone()));
-        let is_last = |it: &Operation| self.step_of(it).is_some_and(|it| missing.borrow_mut().remove(&it)) && missing.borrow().is_empty();
-        let history = runner.run_in(self.case.clone(), Mode::Seek(Time::ZERO, end, &is_last))?.history;
+        let is_last = |it: &Operation| {
+            self.step_of(it).is_some_and(|it| missing.borrow_mut().remove(&it))
+                && missing.borrow().is_empty()
+        };
+        let history =
+            runner.run_in(self.case.clone(), Mode::Seek(Time::ZERO, end, &is_last))?.history;
         let mut times = self.first_times(&history);
         // What has not come by the time of the jump by hours was only a reaction to it.
         let is_complete = history.end >= end || !history.has_work_left;
@@ -169,12 +211,17 @@ impl Jobs<'_> {
     }
 }
 
-pub(crate) fn look_ahead(runner: &mut Runner<'_>, survey: &Survey, seed: u64) -> Result<RareWork, RealError> {
+pub(crate) fn look_ahead(
+    runner: &mut Runner<'_>,
+    survey: &Survey,
+    seed: u64,
+) -> Result<RareWork, RealError> {
     let Hints { steps, failure, gave_up } = hints(runner, survey, seed)?;
     // A jump can reset a timer, so a job that only the jump by weeks has shown may still be frequent.
     let case = Case { answering: survey.base.answering.clone(), ..Case::first(seed) };
     let jobs = Jobs { survey, steps: &steps[0] | &steps[1], case };
-    let (cases, untested) = if jobs.steps.is_empty() { Default::default() } else { jobs.cases(runner, &steps)? };
+    let (cases, untested) =
+        if jobs.steps.is_empty() { Default::default() } else { jobs.cases(runner, &steps)? };
     let untested = untested.map(|Step { name, .. }| {
         format!(
             "a rare job changes what the checks read (`{name}`), but no run lasts until it \

@@ -53,7 +53,10 @@ pub(crate) struct Sequels {
 fn request_times(trace: &Trace<'_>) -> BTreeMap<(usize, Step), Vec<Time>> {
     let mut times = BTreeMap::<_, Vec<_>>::new();
     for (operation, step) in trace.iter().filter(|it| it.0.asked.is_some()) {
-        times.entry((operation.route.worker, step.clone().request())).or_default().push(operation.at);
+        times
+            .entry((operation.route.worker, step.clone().request()))
+            .or_default()
+            .push(operation.at);
     }
     times
 }
@@ -70,47 +73,93 @@ fn precedes_checks(history: &History, time: Time) -> bool {
 
 impl Recovery {
     pub(crate) fn new(application: &Application, survey: &Survey) -> Self {
-        let regular = request_times(&survey.trace(&survey.history)).into_iter().filter_map(|(key, times)| {
-            let interval = times.windows(2).map(|pair| pair[1].since(pair[0])).max()?;
-            (*times.last()? + interval * 2 >= survey.history.end).then_some((key, interval))
-        });
+        let regular =
+            request_times(&survey.trace(&survey.history)).into_iter().filter_map(|(key, times)| {
+                let interval = times.windows(2).map(|pair| pair[1].since(pair[0])).max()?;
+                (*times.last()? + interval * 2 >= survey.history.end).then_some((key, interval))
+            });
         let of_some = BTreeMap::from_iter(regular);
         let mut regular = of_some.clone();
-        regular.retain(|(worker, step), _| copies(application, *worker).all(|copy| of_some.contains_key(&(copy, step.clone()))));
-        let known = survey.histories().flat_map(|it| survey.trace(it).points(Time::ZERO)).map(|it| it.key).collect();
-        Self { known, regular, passed_on: BTreeSet::new(), retried: BTreeSet::new(), has_raced_holders: false, has_repeated_race: false }
+        regular.retain(|(worker, step), _| {
+            copies(application, *worker).all(|copy| of_some.contains_key(&(copy, step.clone())))
+        });
+        let known = survey
+            .histories()
+            .flat_map(|it| survey.trace(it).points(Time::ZERO))
+            .map(|it| it.key)
+            .collect();
+        Self {
+            known,
+            regular,
+            passed_on: BTreeSet::new(),
+            retried: BTreeSet::new(),
+            has_raced_holders: false,
+            has_repeated_race: false,
+        }
     }
 
-    pub(crate) fn sequels(&mut self, application: &Application, survey: &Survey, run: &Run, anomalies: &[Anomaly]) -> Sequels {
+    pub(crate) fn sequels(
+        &mut self,
+        application: &Application,
+        survey: &Survey,
+        run: &Run,
+        anomalies: &[Anomaly],
+    ) -> Sequels {
         let Some(last) = run.case.faults.last() else { return Sequels::default() };
         let trace = survey.trace(&run.history);
-        let extended = |more: Vec<Fault>| run.case.with_faults([run.case.faults.clone(), more].concat());
+        let extended =
+            |more: Vec<Fault>| run.case.with_faults([run.case.faults.clone(), more].concat());
         let needs_aim = application.file.progress.is_some();
-        let aimed = |fault: Fault| Case { needs_aim: needs_aim && fault.start() > run.history.healed, ..extended(vec![fault]) };
-        let mut essential = Vec::from_iter(reconnections(application, run, &trace).into_iter().map(extended));
+        let aimed = |fault: Fault| Case {
+            needs_aim: needs_aim && fault.start() > run.history.healed,
+            ..extended(vec![fault])
+        };
+        let mut essential =
+            Vec::from_iter(reconnections(application, run, &trace).into_iter().map(extended));
         essential.extend(self.for_rescuer(application, run, &trace).map(|it| extended(vec![it])));
         if let Some(Anomaly::TwoHolders(_, second)) = anomalies.first()
             && !std::mem::replace(&mut self.has_raced_holders, true)
         {
-            let races = races::faults(application, survey, &trace, trace.operations[*second].end().max(last.end()));
+            let races = races::faults(
+                application,
+                survey,
+                &trace,
+                trace.operations[*second].end().max(last.end()),
+            );
             essential.extend(races.into_iter().map(|it| Case { needs_aim: true, ..aimed(it) }));
         }
         // Later work may have overwritten the damage. That is luck, which another occurrence may not have.
-        if run.case.checks_early && !run.history.forgiven.is_empty() && !std::mem::replace(&mut self.has_repeated_race, true) {
+        if run.case.checks_early
+            && !run.history.forgiven.is_empty()
+            && !std::mem::replace(&mut self.has_repeated_race, true)
+        {
             let base = Case { settle_ms: SECOND, ..survey.base.clone() };
-            let races = races::repetitions(application, survey, last).into_iter().take(RACE_REPETITIONS);
+            let races =
+                races::repetitions(application, survey, last).into_iter().take(RACE_REPETITIONS);
             essential.extend(races.map(|it| base.with_faults(vec![it])));
         }
         let mut points = trace.points(Time(last.sent_ns + 2));
-        points.retain(|it| precedes_checks(&run.history, it.operation.end()) && self.known.insert(it.key.clone()));
+        points.retain(|it| {
+            precedes_checks(&run.history, it.operation.end()) && self.known.insert(it.key.clone())
+        });
         let points = Vec::from_iter(&points);
-        let crashes = one_per_transaction(&points).into_iter().filter(|it| it.operation.is_visible());
+        let crashes =
+            one_per_transaction(&points).into_iter().filter(|it| it.operation.is_visible());
         let crashes = crashes.filter_map(|it| it.after(application, Action::Crash));
-        let resets = points.iter().filter(|it| !it.operation.is_uncommitted).filter_map(|it| it.after(application, Action::Reset));
-        let retries = run.case.checks_early.then(|| races::retries(application, survey, trace.operations, last)).flatten();
-        let retries = retries.into_iter().flatten().filter(|it| self.retried.insert((it.sent_ns, it.action)));
+        let resets = points
+            .iter()
+            .filter(|it| !it.operation.is_uncommitted)
+            .filter_map(|it| it.after(application, Action::Reset));
+        let retries = run
+            .case
+            .checks_early
+            .then(|| races::retries(application, survey, trace.operations, last))
+            .flatten();
+        let retries =
+            retries.into_iter().flatten().filter(|it| self.retried.insert((it.sent_ns, it.action)));
         let races = retries.map(|it| run.case.with_faults(vec![it])).collect();
-        let mut sequels = Sequels { essential, races, at_points: crashes.chain(resets).map(aimed).collect() };
+        let mut sequels =
+            Sequels { essential, races, at_points: crashes.chain(resets).map(aimed).collect() };
         for cases in [&mut sequels.essential, &mut sequels.at_points] {
             cases.retain(|it| it.faults.len() <= MAX_FAULTS && it.is_tolerated(application));
         }
@@ -119,18 +168,30 @@ impl Recovery {
 
     /// If a worker runs on but has stopped a regular request, a copy hides that from the checks. That copy
     /// then gets the last fault too.
-    fn for_rescuer(&mut self, application: &Application, Run { case, history, .. }: &Run, trace: &Trace<'_>) -> Option<Fault> {
+    fn for_rescuer(
+        &mut self,
+        application: &Application,
+        Run { case, history, .. }: &Run,
+        trace: &Trace<'_>,
+    ) -> Option<Fault> {
         let (last, times) = (case.faults.last()?, request_times(trace));
         let has_stopped = |request: &(usize, Step)| {
             let sent = times.get(request).and_then(|it| it.last()).copied().unwrap_or_default();
-            history.end.since(sent.max(history.healed)) > self.regular[request] * 5 / 4 + duration(SECOND)
+            history.end.since(sent.max(history.healed))
+                > self.regular[request] * 5 / 4 + duration(SECOND)
         };
-        let mut running = self.regular.keys().filter(|(worker, _)| history.workers[*worker].is_running());
+        let mut running =
+            self.regular.keys().filter(|(worker, _)| history.workers[*worker].is_running());
         let (message, step) = running.find_map(|request @ (worker, step)| {
             let mut copies = copies(application, *worker).filter(|_| has_stopped(request));
             let rescuer = copies.find(|copy| !has_stopped(&(*copy, step.clone())))?;
-            let mut later = history.messages().filter(|it| it.sent > history.healed && precedes_checks(history, it.sent));
-            let alike = later.find(|it| (it.route.worker, it.is_request, &it.label) == (rescuer, last.is_request, &last.message));
+            let mut later = history
+                .messages()
+                .filter(|it| it.sent > history.healed && precedes_checks(history, it.sent));
+            let alike = later.find(|it| {
+                (it.route.worker, it.is_request, &it.label)
+                    == (rescuer, last.is_request, &last.message)
+            });
             Some((alike?, step.clone()))
         })?;
         let key = (case.faults.len(), last.action.kind(), last.after_clock_reads > 0, step);
@@ -140,8 +201,13 @@ impl Recovery {
 
 /// A server that has just restarted does so again, at the first requests with which the workers reconnect.
 /// Code that handles an error rarely expects another one.
-fn reconnections(application: &Application, Run { case, history, .. }: &Run, trace: &Trace<'_>) -> Vec<Vec<Fault>> {
-    let [first @ Fault { action: Action::RestartServer(_, QUICK_RESTART), .. }] = &case.faults[..] else {
+fn reconnections(
+    application: &Application,
+    Run { case, history, .. }: &Run,
+    trace: &Trace<'_>,
+) -> Vec<Vec<Fault>> {
+    let [first @ Fault { action: Action::RestartServer(_, QUICK_RESTART), .. }] = &case.faults[..]
+    else {
         return Vec::new();
     };
     let (service, mut seen) = (application.service_of(first.peer), BTreeSet::new());
@@ -152,9 +218,12 @@ fn reconnections(application: &Application, Run { case, history, .. }: &Run, tra
             && !it.route.is_reliable
             && seen.insert(*step)
     });
-    let mut restarts = Vec::from_iter(requests.filter_map(|(it, step)| Target::new(it.asked.as_ref()?, step).fault(application, first.action)));
+    let mut restarts = Vec::from_iter(requests.filter_map(|(it, step)| {
+        Target::new(it.asked.as_ref()?, step).fault(application, first.action)
+    }));
     restarts.dedup_by_key(|it| it.sent_ns);
-    let mut sequels = Vec::from_iter(restarts.into_iter().take(RECONNECTION_POINTS).map(|it| vec![it]));
+    let mut sequels =
+        Vec::from_iter(restarts.into_iter().take(RECONNECTION_POINTS).map(|it| vec![it]));
     sequels.extend(sequels.first().map(|second| hang_before(&second[0])));
     sequels
 }

@@ -25,7 +25,8 @@ pub(crate) struct Search {
 impl Search {
     pub(crate) fn new(survey: &Survey, (seed, shard): (u64, u64)) -> Self {
         let usual = survey.histories().flat_map(|it| survey.trace(it).steps).collect();
-        let mut search = Self { chance: Chance::new(seed, &("application", shard)), parents: Vec::new(), usual };
+        let mut search =
+            Self { chance: Chance::new(seed, &("application", shard)), parents: Vec::new(), usual };
         search.observe(survey, &survey.base, &survey.history);
         survey.start_up.iter().for_each(|(case, history)| search.observe(survey, case, history));
         search
@@ -37,8 +38,15 @@ impl Search {
 
     pub(crate) fn observe(&mut self, survey: &Survey, case: &Case, history: &History) {
         let after = case.faults.last().map_or(history.start, |it| Time(it.sent_ns + 2));
-        let all = targets(survey, history, after).into_iter().map(|(_, step, it)| (it, !self.usual.contains(&step)));
-        let parent = (case.clone(), Vec::from_iter(all.filter(|it| history.checked_from.is_none_or(|from| it.0.message.sent < from))));
+        let all = targets(survey, history, after)
+            .into_iter()
+            .map(|(_, step, it)| (it, !self.usual.contains(&step)));
+        let parent = (
+            case.clone(),
+            Vec::from_iter(
+                all.filter(|it| history.checked_from.is_none_or(|from| it.0.message.sent < from)),
+            ),
+        );
         if parent.1.is_empty() || case.faults.len() >= MAX_FAULTS {
             return;
         }
@@ -89,8 +97,11 @@ impl Search {
             *server = Server::At(*Self::pick(chance, &cluster)?);
         }
         let backoff = action.is_partition() && chance.percent(50);
-        let faults =
-            case.faults.iter().cloned().chain([Fault { backoff, ..target.fault(application, action)? }]);
+        let faults = case
+            .faults
+            .iter()
+            .cloned()
+            .chain([Fault { backoff, ..target.fault(application, action)? }]);
         Some(case.with_faults(faults.collect())).filter(|it| it.is_tolerated(application))
     }
 }

@@ -7,7 +7,7 @@ use super::tier::{Planned, Tier};
 use super::{long, races, waits};
 use crate::application_test::description::application::Application;
 use crate::application_test::observation::{Effect, Party};
-use crate::application_test::running::{Case, Fault, QUICK_RESTART};
+use crate::application_test::running::{Case, Fault, QUICK_RESTART, Site};
 use crate::campaign::fault::{Action, Server};
 use crate::campaign::tally::step_claim;
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,23 +48,43 @@ impl Standard {
     pub(crate) fn plan(application: &Application, survey: &Survey) -> Self {
         let trace = survey.trace(&survey.history);
         let points = trace.points(survey.history.start);
-        let [work, start_up, heartbeats] = [Phase::Work, Phase::StartUp, Phase::Heartbeat].map(|it| in_phase(&points, it));
+        let [work, start_up, heartbeats] =
+            [Phase::Work, Phase::StartUp, Phase::Heartbeat].map(|it| in_phase(&points, it));
         let work = one_per_transaction(&work);
-        let mut planner = Planner { application, survey, cases: Vec::new(), deferred: Vec::new(), seen: BTreeSet::new(), position: 0 };
+        let mut planner = Planner {
+            application,
+            survey,
+            cases: Vec::new(),
+            deferred: Vec::new(),
+            seen: BTreeSet::new(),
+            position: 0,
+        };
         let (base, pause) = (&survey.base, Action::Pause(survey.sizes[0]));
         planner.at_steps(Tier::Crashes, base, &work, Action::Crash);
-        planner.add(Tier::Races, &Case { checks_early: true, ..base.clone() }, races::faults(application, survey, &trace, survey.history.start));
+        planner.add(
+            Tier::Races,
+            &Case { checks_early: true, ..base.clone() },
+            races::faults(application, survey, &trace, survey.history.start),
+        );
         planner.at_steps(Tier::Resets, base, &work, Action::Reset);
         planner.at_steps(Tier::Pauses, base, &work, pause);
-        let kinds = planner.cases.iter().flat_map(|it| &it.case.faults).filter(|it| !it.is_race);
-        let mut kinds = Vec::from_iter(kinds.map(|it| it.action.kind()));
-        kinds.dedup();
         planner.others(&work, &points);
-        let mut early = Vec::from_iter(transaction_ends(&start_up).into_iter().map(|it| (base, it.clone())));
+        let sites = planner
+            .cases
+            .iter()
+            .flat_map(|it| &it.case.faults)
+            .filter_map(|it| it.site.as_ref()?.position);
+        let mut kinds = Vec::from_iter(sites.map(|it| it.0).filter(|it| *it != Site::RACE));
+        kinds.dedup();
+        let mut early =
+            Vec::from_iter(transaction_ends(&start_up).into_iter().map(|it| (base, it.clone())));
         if let Some((case, history)) = &survey.start_up {
             let mut cold = survey.trace(history).points(history.start);
             cold.retain(|own| points.iter().all(|it| it.key.step != own.key.step));
-            early.splice(..0, transaction_ends(&Vec::from_iter(&cold)).into_iter().map(|it| (case, it.clone())));
+            early.splice(
+                ..0,
+                transaction_ends(&Vec::from_iter(&cold)).into_iter().map(|it| (case, it.clone())),
+            );
             planner.add(Tier::StartUp, case, waits::late_boots(application, survey, history));
         }
         planner.start_up(&early);
@@ -77,7 +97,11 @@ impl Standard {
         planner.other_kinds();
         planner.cases.sort_by_key(|it| it.tier);
         let deferral = Some(planner.deferred.len()).filter(|it| *it > 0);
-        let deferral = deferral.map(|count| format!("The start-up is long, so {count} of its faults are not among the standard cases."));
+        let deferral = deferral.map(|count| {
+            format!(
+                "The start-up is long, so {count} of its faults are not among the standard cases."
+            )
+        });
         Self {
             cases: planner.cases,
             claim: step_claim(&kinds, "worker", work.len()).map(|claim| claim + " of the work"),
@@ -93,7 +117,9 @@ impl Standard {
 impl Planner<'_> {
     fn add(&mut self, tier: Tier, base: &Case, faults: impl IntoIterator<Item = Fault>) {
         for fault in faults {
-            if is_distinct(self.application, &self.survey.history, &fault) && self.seen.insert((base.warm_up(), place(&fault))) {
+            if is_distinct(self.application, &self.survey.history, &fault)
+                && self.seen.insert((base.warm_up(), place(&fault)))
+            {
                 self.cases.push(tier.plan(base.with_faults(vec![fault])));
             }
         }
@@ -101,7 +127,10 @@ impl Planner<'_> {
 
     fn at_step(&mut self, tier: Tier, base: &Case, point: &Point<'_>, action: Action) {
         let (mut fault, known) = (point.after(self.application, action), self.cases.len());
-        fault.iter_mut().flat_map(|it| &mut it.site).for_each(|site| site.position = Some((action.kind(), self.position)));
+        fault
+            .iter_mut()
+            .flat_map(|it| &mut it.site)
+            .for_each(|site| site.position = Some((action.kind(), self.position)));
         self.add(tier, base, fault);
         self.position += self.cases.len() - known;
     }
@@ -115,46 +144,79 @@ impl Planner<'_> {
     }
 
     /// Adds a reset for each transaction, and a crash for each that changes something. If they are too many,
-    /// the first of each verb on each table are kept, and changes of the schema come last.
+    /// the first of each verb on each table are kept, and changes of the schema come last. If they are few,
+    /// the changes of data get a pause too, because they may be the start of a job that runs only once.
     fn start_up(&mut self, points: &[(&Case, Point<'_>)]) {
         let (mut ranked, mut counts) = (Vec::new(), BTreeMap::<_, usize>::new());
         for action in [Action::Crash, Action::Reset] {
-            for (base, point) in points.iter().filter(|it| action == Action::Reset || it.1.operation.is_visible()) {
+            for (base, point) in
+                points.iter().filter(|it| action == Action::Reset || it.1.operation.is_visible())
+            {
                 let (operation, known) = (point.operation, self.cases.len());
                 self.at_step(Tier::StartUp, base, point, action);
-                let table = operation.accesses().next().filter(|_| !operation.changes_schema()).map(|it| &it.name);
+                let table = operation
+                    .accesses()
+                    .next()
+                    .filter(|_| !operation.changes_schema())
+                    .map(|it| &it.name);
                 let count = counts.entry((action, &operation.request.verb, table)).or_default();
                 *count += 1;
                 let is_repeated_change = action == Action::Reset && operation.is_visible();
-                ranked.extend(self.cases.drain(known..).map(|it| ((*count, is_repeated_change, operation.changes_schema()), it)));
+                ranked.extend(
+                    self.cases
+                        .drain(known..)
+                        .map(|it| ((*count, is_repeated_change, operation.changes_schema()), it)),
+                );
             }
             self.position += 1;
         }
+        let first = self.cases.len();
         let mut order = Vec::from_iter(0..ranked.len());
         order.sort_by_key(|it| ranked[*it].0);
         let affordable = (START_UP_STEPS / self.survey.steps_of_cold_run().max(1)) as usize;
         let later = order.split_off(affordable.max(MIN_START_UP_CASES).min(order.len()));
+        let changes = points
+            .iter()
+            .filter(|it| it.1.operation.is_visible() && !it.1.operation.changes_schema());
+        for (base, point) in changes.rev().take(MIN_START_UP_CASES.saturating_sub(order.len())) {
+            self.at_step(Tier::StartUp, base, point, Action::Pause(self.survey.sizes[0]));
+        }
         self.deferred = later.iter().map(|it| ranked[*it].1.case.clone()).collect();
-        self.cases.extend(ranked.into_iter().enumerate().filter(|it| order.contains(&it.0)).map(|it| it.1.1));
+        let kept = ranked.into_iter().enumerate().filter(|it| order.contains(&it.0));
+        self.cases.splice(first..first, kept.map(|it| it.1.1));
     }
 
     fn others(&mut self, work: &[&Point<'_>], all: &[Point<'_>]) {
         let Self { application, survey, .. } = *self;
         let (base, size) = (&survey.base, survey.sizes[0]);
         let restart = Action::RestartServer(Server::Leader, QUICK_RESTART);
-        self.add(Tier::Others, base, long::last_of_each_service(all).filter_map(|it| it.after(application, restart)));
-        self.add(Tier::Others, base, waits::blocked(survey).filter_map(|it| it.fault(application, restart)));
+        self.add(
+            Tier::Others,
+            base,
+            long::last_of_each_service(all).filter_map(|it| it.after(application, restart)),
+        );
+        self.add(
+            Tier::Others,
+            base,
+            waits::blocked(survey).filter_map(|it| it.fault(application, restart)),
+        );
         self.add(Tier::Others, base, waits::late_starts(application, survey));
         let changes = Vec::from_iter(work.iter().copied().filter(|it| it.operation.is_visible()));
-        self.at_steps(Tier::Others, base, &changes, Action::Stop);
+        self.at_steps(Tier::Others, base, work, Action::Stop);
         // The other end of a step is slow or fails, or a failover loses its change.
-        let calls = all.iter().filter(|it| it.phase == Phase::Heartbeat && it.operation.route.party != Party::Server);
-        for point in changes.iter().copied().chain(calls).filter(|it| !it.operation.is_uncommitted) {
+        let calls = all
+            .iter()
+            .filter(|it| it.phase == Phase::Heartbeat && it.operation.route.party != Party::Server);
+        for point in changes.iter().copied().chain(calls).filter(|it| !it.operation.is_uncommitted)
+        {
             let faults = match point.operation.route.party {
                 Party::Server if point.operation.effect == Effect::Change => {
                     [point.before(application, Action::IsolateServer(Server::Leader, size)), None]
                 }
-                _ => [point.after(application, Action::Delay(size)), point.before(application, Action::Error)],
+                _ => [
+                    point.after(application, Action::Delay(size)),
+                    point.before(application, Action::Error),
+                ],
             };
             self.add(Tier::Others, base, faults.into_iter().flatten());
         }
@@ -165,7 +227,9 @@ impl Planner<'_> {
     fn other_kinds(&mut self) {
         let known = self.cases.iter().flat_map(|it| &it.case.faults).filter(|it| !it.is_race);
         let mut kinds = BTreeSet::from_iter(known.map(|it| it.action.kind()));
-        let faults = all_faults(self.application, self.survey).into_iter().filter(|it| kinds.insert(it.action.kind()));
+        let faults = all_faults(self.application, self.survey)
+            .into_iter()
+            .filter(|it| kinds.insert(it.action.kind()));
         self.add(Tier::Others, &self.survey.base, faults);
     }
 }

@@ -1,12 +1,12 @@
 //! What a run without faults shows: the pace of the application, its timeouts, and whether it works.
 
 use super::points::{Phase, Trace};
-use crate::application_test::description::application::Application;
+use crate::RealError;
 use crate::application_test::checking::outcome::Verdict;
+use crate::application_test::description::application::Application;
 use crate::application_test::description::ticks::{SECOND, duration, ticks};
 use crate::application_test::observation::{Effect, Focus, Operation, Party, Step, Vocabulary};
 use crate::application_test::running::{Case, History, LONG_PERIOD, Mode, Runner};
-use crate::RealError;
 use crate::campaign::fault::Ticks;
 use locklab_protocols::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
@@ -60,18 +60,25 @@ pub(crate) struct Survey {
 
 /// The operations that may have changed something.
 pub(super) fn changes(history: &History) -> impl DoubleEndedIterator<Item = &Operation> {
-    history.operations().iter().filter(|it| it.effect == Effect::Change && it.conclusion().is_some())
+    history
+        .operations()
+        .iter()
+        .filter(|it| it.effect == Effect::Change && it.conclusion().is_some())
 }
 
 /// The labels of the changes that have kept their pace until the end.
 fn recurring(history: &History) -> Vec<String> {
     let mut times: BTreeMap<&String, Vec<Time>> = BTreeMap::new();
-    changes(history).filter_map(Operation::conclusion).for_each(|it| times.entry(&it.label).or_default().push(it.sent));
+    changes(history)
+        .filter_map(Operation::conclusion)
+        .for_each(|it| times.entry(&it.label).or_default().push(it.sent));
     times.retain(|_, times| {
         times.sort();
         history.has_work_left
             && times.len() > 2
-            && times.last().is_some_and(|last| *last + duration(longest_gap(times)) * 2 >= history.end)
+            && times
+                .last()
+                .is_some_and(|last| *last + duration(longest_gap(times)) * 2 >= history.end)
     });
     times.into_keys().cloned().collect()
 }
@@ -79,7 +86,8 @@ fn recurring(history: &History) -> Vec<String> {
 /// What the checks of a survey have read.
 fn focus(runner: &mut Runner<'_>, case: &Case, history: &History) -> Result<Focus, RealError> {
     let focus = history.focus.clone();
-    if !history.operations().iter().any(|it| focus.covers(it)) && changes(history).next().is_some() {
+    if !history.operations().iter().any(|it| focus.covers(it)) && changes(history).next().is_some()
+    {
         // A view or a script can hide the names, but the replies to the checks still change.
         let before = runner.run_in(case.clone(), Mode::BeforeWork)?.history;
         if before.focus.services != focus.services || before.progress != history.progress {
@@ -90,9 +98,15 @@ fn focus(runner: &mut Runner<'_>, case: &Case, history: &History) -> Result<Focu
 }
 
 /// Waits for rare work. Returns a case that begins shortly before it, and a run up to its repetition.
-fn seek(runner: &mut Runner<'_>, case: &Case, focus: &Focus) -> Result<Option<(Case, History)>, RealError> {
+fn seek(
+    runner: &mut Runner<'_>,
+    case: &Case,
+    focus: &Focus,
+) -> Result<Option<(Case, History)>, RealError> {
     let is_work = |it: &Operation| focus.covers(it);
-    let history = runner.run_in(case.clone(), Mode::Seek(Time::ZERO, Time::ZERO + HORIZON, &is_work))?.history;
+    let history = runner
+        .run_in(case.clone(), Mode::Seek(Time::ZERO, Time::ZERO + HORIZON, &is_work))?
+        .history;
     let Some(first) = history.operations().iter().find(|it| is_work(it)).map(|it| it.at) else {
         return Ok(None);
     };
@@ -108,11 +122,18 @@ fn longest_gap(times: &[Time]) -> Ticks {
 
 /// The leases in the requests to servers, the most promising first.
 fn leases(history: &History) -> Vec<Ticks> {
-    let requests = history.operations().iter().filter(|it| it.route.party == Party::Server && it.request.effect != Effect::Chatter);
+    let requests = history
+        .operations()
+        .iter()
+        .filter(|it| it.route.party == Party::Server && it.request.effect != Effect::Chatter);
     let mut counts = BTreeMap::new();
-    requests.flat_map(|it| &it.request.leases).for_each(|it| *counts.entry(ticks(*it)).or_insert(0_u32) += 1);
+    requests
+        .flat_map(|it| &it.request.leases)
+        .for_each(|it| *counts.entry(ticks(*it)).or_insert(0_u32) += 1);
     let mut leases = Vec::from_iter(counts.keys().copied());
-    leases.sort_by_key(|it| (*it > USUAL_LEASE, *it < SECOND / 2, std::cmp::Reverse(counts[it].ilog2()), *it));
+    leases.sort_by_key(|it| {
+        (*it > USUAL_LEASE, *it < SECOND / 2, std::cmp::Reverse(counts[it].ilog2()), *it)
+    });
     leases.truncate(MAX_TIMEOUTS);
     leases
 }
@@ -120,8 +141,10 @@ fn leases(history: &History) -> Vec<Ticks> {
 /// The sizes of faults. After a lease has expired, another worker needs time to take over and to do its work.
 fn sizes(leases: &[Ticks], pace: Ticks) -> Vec<Ticks> {
     let beyond = |lease: &Ticks| lease + lease / 4 + 2 * pace;
-    let (first, others) = leases.split_at(usize::from(leases.first().is_some_and(|it| *it <= USUAL_LEASE)));
-    let all = first.iter().map(beyond).chain([MAGNITUDES[0] + pace]).chain(others.iter().map(beyond));
+    let (first, others) =
+        leases.split_at(usize::from(leases.first().is_some_and(|it| *it <= USUAL_LEASE)));
+    let all =
+        first.iter().map(beyond).chain([MAGNITUDES[0] + pace]).chain(others.iter().map(beyond));
     let mut sizes = Vec::new();
     for size in all.chain(MAGNITUDES[1..].iter().copied()).chain(first.iter().map(|it| it / 2)) {
         if sizes.iter().all(|it: &Ticks| it.max(&size) / 3 >= it.min(&size) / 2) {
@@ -134,7 +157,9 @@ fn sizes(leases: &[Ticks], pace: Ticks) -> Vec<Ticks> {
 impl Survey {
     pub(crate) fn take(runner: &mut Runner<'_>, seed: u64) -> Result<Self, RealError> {
         let (application, file) = (runner.application, &runner.application.file);
-        let end = Time::ZERO + file.warm_up.unwrap_or_default() + LENGTH.max(file.longest_schedule() * 5 / 2);
+        let end = Time::ZERO
+            + file.warm_up.unwrap_or_default()
+            + LENGTH.max(file.longest_schedule() * 5 / 2);
         let history = runner.run_in(Case::first(seed), Mode::Learn(end))?.history;
         let mut case = Case { answering: history.answering.clone(), ..Case::first(seed) };
         case.answering.retain(|_, count| *count > 1);
@@ -154,21 +179,36 @@ impl Survey {
     }
 
     /// A case that begins just before the work, and its run, if a second snapshot pays off and loses no step.
-    fn skip_start_up(&self, runner: &mut Runner<'_>, case: &Case, end: Time) -> Result<Option<(Case, History)>, RealError> {
+    fn skip_start_up(
+        &self,
+        runner: &mut Runner<'_>,
+        case: &Case,
+        end: Time,
+    ) -> Result<Option<(Case, History)>, RealError> {
         let History { start, load_steps, steps, .. } = self.history;
         let mut work = self.trace(&self.history).points(start);
         work.retain(|it| it.phase == Phase::Work);
-        let Some(first) = work.iter().map(|it| it.operation).min_by_key(|it| it.at) else { return Ok(None) };
-        let (saved, elapsed) = (first.engine_steps.saturating_sub(load_steps), first.at.since(start));
-        let warm = case.with_warm_up(first.at.since(Time::ZERO).saturating_sub(WARM_UP_MARGIN + elapsed / 50));
-        if saved * (RUNS.0 + RUNS.1 * work.len() as u64) < 2 * (load_steps + steps) || Time::ZERO + warm.warm_up() <= start {
+        let Some(first) = work.iter().map(|it| it.operation).min_by_key(|it| it.at) else {
+            return Ok(None);
+        };
+        let (saved, elapsed) =
+            (first.engine_steps.saturating_sub(load_steps), first.at.since(start));
+        let warm = case
+            .with_warm_up(first.at.since(Time::ZERO).saturating_sub(WARM_UP_MARGIN + elapsed / 50));
+        if saved * (RUNS.0 + RUNS.1 * work.len() as u64) < 2 * (load_steps + steps)
+            || Time::ZERO + warm.warm_up() <= start
+        {
             return Ok(None);
         }
         if runner.prepare(&warm)? {
             let history = runner.run_in(warm.clone(), Mode::Survey(end))?.history;
             let trace = self.trace(&history);
-            let later = BTreeSet::from_iter(trace.iter().filter(|it| it.0.at > history.start).map(|it| it.1));
-            let earlier = BTreeSet::from_iter(trace.iter().filter(|it| it.0.at <= history.start).map(|it| it.1));
+            let later = BTreeSet::from_iter(
+                trace.iter().filter(|it| it.0.at > history.start).map(|it| it.1),
+            );
+            let earlier = BTreeSet::from_iter(
+                trace.iter().filter(|it| it.0.at <= history.start).map(|it| it.1),
+            );
             let is_lost = |step| earlier.contains(step) && !later.contains(step);
             if !work.iter().any(|it| is_lost(&it.key.step)) {
                 return Ok(Some((warm, history)));
@@ -178,11 +218,17 @@ impl Survey {
         Ok(None)
     }
 
-    pub(super) fn of(application: &Application, (case, mut history): (Case, History), focus: Focus) -> Self {
+    pub(super) fn of(
+        application: &Application,
+        (case, mut history): (Case, History),
+        focus: Focus,
+    ) -> Self {
         let (file, has_ended) = (&application.file, !history.has_work_left);
         let mut times = Vec::from_iter(changes(&history).map(Operation::end));
         times.sort();
-        let work = Vec::from_iter(history.operations().iter().filter(|it| focus.covers(it)).map(|it| it.end()));
+        let work = Vec::from_iter(
+            history.operations().iter().filter(|it| focus.covers(it)).map(|it| it.end()),
+        );
         let pace = longest_gap(&times).max(ticks(file.longest_schedule()));
         let period = longest_gap(&work).max(pace);
         let pace = if period > LONG_PERIOD { pace } else { period };
@@ -193,12 +239,17 @@ impl Survey {
         let last = times.last().copied().unwrap_or_default();
         history.has_work_left &= history.end.since(last) <= duration(2 * period + SECOND);
         // Heartbeats outlast the work, so their end says nothing.
-        let last_work = work.last().copied().filter(|at| history.end.since(*at) > duration(2 * period + SECOND));
-        let end = if history.has_work_left { last_work.or(work.first().copied()) } else { Some(last) };
+        let last_work = work
+            .last()
+            .copied()
+            .filter(|at| history.end.since(*at) > duration(2 * period + SECOND));
+        let end =
+            if history.has_work_left { last_work.or(work.first().copied()) } else { Some(last) };
         let recovery = duration(2 * longest + period + pace).max(duration(MIN_RECOVERY));
         let base = Case {
             length_ms: ticks(file.duration.unwrap_or(end.unwrap_or_default().since(history.start))),
-            settle_ms: ticks(duration(lease.unwrap_or(ASSUMED_LEASE) + period + pace)).max(MIN_SETTLE),
+            settle_ms: ticks(duration(lease.unwrap_or(ASSUMED_LEASE) + period + pace))
+                .max(MIN_SETTLE),
             recovery_ms: ticks(file.recovery.unwrap_or(recovery)),
             recurring: recurring(&history),
             ..case
@@ -206,7 +257,17 @@ impl Survey {
         let vocabulary = Vocabulary::learn(history.operations());
         let points = Trace::new(history.operations(), &vocabulary, &focus).points(Time::ZERO);
         let steps = points.into_iter().map(|it| it.key.step).collect();
-        Self { history, base, sizes: sizes(&leases, pace), lease, start_up: None, has_ended, focus, vocabulary, steps }
+        Self {
+            history,
+            base,
+            sizes: sizes(&leases, pace),
+            lease,
+            start_up: None,
+            has_ended,
+            focus,
+            vocabulary,
+            steps,
+        }
     }
 
     pub(super) fn trace<'a>(&'a self, history: &'a History) -> Trace<'a> {
@@ -221,9 +282,12 @@ impl Survey {
     /// Estimates the cost of a run without a warm-up, in which a worker starts a second time.
     pub(super) fn steps_of_cold_run(&self) -> u64 {
         let Some(cold) = self.histories().next() else { return 0 };
-        let work = cold.operations().iter().find(|it| self.focus.covers(it) && !it.changes_schema());
+        let work =
+            cold.operations().iter().find(|it| self.focus.covers(it) && !it.changes_schema());
         let start_up = work.map_or(0, |it| it.engine_steps.saturating_sub(cold.load_steps));
-        2 * start_up + self.steps_per_second() * u64::from((self.base.length_ms + self.base.settle_ms) / SECOND)
+        2 * start_up
+            + self.steps_per_second()
+                * u64::from((self.base.length_ms + self.base.settle_ms) / SECOND)
     }
 
     pub(super) fn steps_per_second(&self) -> u64 {
@@ -247,8 +311,7 @@ impl Survey {
         }
         let read = &checked.focus.services;
         let is_seen = |it: &Operation| read.is_empty() || read.contains_key(&it.route.service);
-        let has_asserted =
-            self.history.verdicts.values().any(|it| it.1 != Verdict::Unreached);
+        let has_asserted = self.history.verdicts.values().any(|it| it.1 != Verdict::Unreached);
         if changes(&self.history).any(is_seen)
             || self.has_work()
             || has_asserted

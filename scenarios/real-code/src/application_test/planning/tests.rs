@@ -24,7 +24,10 @@ fn shop(variant: Variant) -> (Script, Focus) {
     for number in 0..variant.migrations {
         script.sql(&format!("SELECT * FROM versions{number}"), "SELECT 0");
         script.sql("BEGIN", "BEGIN+");
-        script.sql(&format!("ALTER TABLE {table} ADD {} int", "c".repeat(number + 1)), "ALTER TABLE+");
+        script.sql(
+            &format!("ALTER TABLE {table} ADD {} int", "c".repeat(number + 1)),
+            "ALTER TABLE+",
+        );
         script.sql("UPDATE versions SET n = n + 1", "UPDATE 1+");
         script.sql("COMMIT", "COMMIT");
     }
@@ -74,13 +77,18 @@ fn the_steps_of_the_work_do_not_depend_on_how_it_is_written() {
         ("heartbeat", Variant { has_heartbeat: true, ..plain }),
         ("start-up", Variant { migrations: 40, ..plain }),
     ] {
-        assert_eq!(steps(&shop(variant), Phase::Work), ["RPOP", "EXISTS", "SET", "SET", "SET", "INSERT", "POST"], "{name}");
+        assert_eq!(
+            steps(&shop(variant), Phase::Work),
+            ["RPOP", "EXISTS", "SET", "SET", "SET", "INSERT", "POST"],
+            "{name}"
+        );
     }
 }
 
 #[test]
 fn heartbeats_and_the_start_up_have_points_of_their_own() {
-    let (script, focus) = shop(Variant { has_heartbeat: true, migrations: 2, ..Variant::default() });
+    let (script, focus) =
+        shop(Variant { has_heartbeat: true, migrations: 2, ..Variant::default() });
     let trace = Trace::new(script.operations(), &Vocabulary::learn(script.operations()), &focus);
     let points = trace.points(Time::ZERO);
     let verbs = |phase| {
@@ -93,7 +101,9 @@ fn heartbeats_and_the_start_up_have_points_of_their_own() {
 
 #[test]
 fn renaming_a_function_changes_no_step() {
-    for function in ["run", "jsonify_job", "is_due_then_charge", "to_archive", "now_send", "process"] {
+    for function in
+        ["run", "jsonify_job", "is_due_then_charge", "to_archive", "now_send", "process"]
+    {
         let mut script = Script::default();
         script.sql(&format!("SELECT {function}(1)"), "SELECT 1");
         script.post("/charge", "{}");
@@ -128,14 +138,20 @@ fn one_crash_stands_for_the_steps_of_an_uncommitted_transaction() {
     script.sql("COMMIT", "COMMIT");
     let points = Trace::new(script.operations(), &Vocabulary::default(), &focus).points(Time::ZERO);
     let crashes = one_per_transaction(&Vec::from_iter(&points));
-    assert_eq!(Vec::from_iter(crashes.iter().map(|it| &it.operation.request.verb)), ["UPDATE", "POST", "COMMIT"]);
+    assert_eq!(
+        Vec::from_iter(crashes.iter().map(|it| &it.operation.request.verb)),
+        ["UPDATE", "POST", "COMMIT"]
+    );
 }
 
 /// The requests that races hold back, each with its wait in milliseconds.
 fn held(script: &Script) -> Vec<(&str, u128)> {
     let focus = Focus::default();
     let trace = Trace::new(script.operations(), &Vocabulary::learn(script.operations()), &focus);
-    races::find(&trace, Time::ZERO).iter().map(|it| (&*script.operations()[it.held].texts[0], it.wait.as_millis())).collect()
+    races::find(&trace, Time::ZERO)
+        .iter()
+        .map(|it| (&*script.operations()[it.held].texts[0], it.wait.as_millis()))
+        .collect()
 }
 
 #[test]
@@ -153,7 +169,7 @@ fn a_write_waits_for_the_nearest_rival_that_reads_the_same_key() {
 #[test]
 fn the_sale_of_the_last_item_is_preferred_to_a_nearer_race() {
     let mut script = Script::default();
-    for (worker, left, pause) in [(0, 2, 10), (1, 1, 2000), (0, 0, 0)] {
+    for (worker, left, pause) in [(0, 2, 10), (1, 1, 2000), (0, 0, 1000), (1, 0, 0)] {
         script.worker = worker;
         script.redis("GET stock", &format!("$1\r\n{left}"));
         if left > 0 {
@@ -172,14 +188,18 @@ fn a_single_connection_has_no_races() {
 /// The documentation of `application_test` promises this order.
 #[test]
 fn each_layer_imports_only_earlier_ones() {
-    let layers = ["description", "observation", "checking", "running", "planning", "reporting", "testing"];
+    let layers =
+        ["description", "observation", "checking", "running", "planning", "reporting", "testing"];
     let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src/application_test");
     for (index, layer) in layers.iter().enumerate() {
         let mut paths = vec![root.join(layer), root.join(layer).with_extension("rs")];
         while let Some(path) = paths.pop() {
             paths.extend(path.read_dir().into_iter().flatten().map(|it| it.unwrap().path()));
-            let text = if path.is_dir() { String::new() } else { std::fs::read_to_string(&path).unwrap() };
-            let later = layers[index + 1..].iter().find(|it| text.contains(&format!("application_test::{it}")));
+            let text =
+                if path.is_dir() { String::new() } else { std::fs::read_to_string(&path).unwrap() };
+            let later = layers[index + 1..]
+                .iter()
+                .find(|it| text.contains(&format!("application_test::{it}")));
             assert_eq!(later, None, "{}", path.display());
         }
     }

@@ -70,8 +70,11 @@ impl ApplicationArtifact {
     }
 
     pub(crate) fn with_logs(self, application: &Application, run: &Run) -> Self {
-        let workers = application.workers.iter().zip(&run.history.workers).filter(|it| !it.1.log.is_empty());
-        let logs = workers.map(|((name, _), it)| (name.clone(), mask(&String::from_utf8_lossy(&it.log)).into_owned()));
+        let workers =
+            application.workers.iter().zip(&run.history.workers).filter(|it| !it.1.log.is_empty());
+        let logs = workers.map(|((name, _), it)| {
+            (name.clone(), mask(&String::from_utf8_lossy(&it.log)).into_owned())
+        });
         Self { logs: logs.collect(), ..self }
     }
 

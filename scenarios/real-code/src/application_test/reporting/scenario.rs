@@ -4,12 +4,12 @@
 
 use super::artifact::ApplicationReplay;
 use super::story::{finding, story};
+use crate::RealError;
 use crate::application_test::checking::outcome::Verdict;
 use crate::application_test::description::application::{Application, failure};
 use crate::application_test::description::context::Overrides;
 use crate::application_test::observation::request_label;
 use crate::application_test::running::{Case, Fault, Runner};
-use crate::RealError;
 use crate::campaign::case_file::{
     Scale, Table, read_action, table, tables, write_action, write_table,
 };

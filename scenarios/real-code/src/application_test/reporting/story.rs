@@ -96,7 +96,13 @@ pub(crate) fn story(
         runner.run_in(case, Mode::Survey(end)).ok().map(|it| it.history)
     };
     let earlier = Vec::from_iter(faults.iter().enumerate().map(without));
-    let lost = Vec::from_iter(faults.iter().zip(&earlier).filter_map(|(fault, earlier)| steps::lost(fault, &run.history, earlier.as_ref()?)).flatten());
+    let lost = Vec::from_iter(
+        faults
+            .iter()
+            .zip(&earlier)
+            .filter_map(|(fault, earlier)| steps::lost(fault, &run.history, earlier.as_ref()?))
+            .flatten(),
+    );
     let (focus, log) = (&run.history.focus, &run.history.log);
     let mut steps = steps::of(application, focus, (&run.history, until), (faults, &lost));
     let requests = faults.iter().zip(&earlier).map(|(fault, earlier)| {

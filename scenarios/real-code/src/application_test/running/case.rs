@@ -115,6 +115,10 @@ pub(crate) struct Site {
     pub(crate) position: Option<(&'static str, usize)>,
 }
 
+impl Site {
+    pub(crate) const RACE: &str = "race";
+}
+
 fn is_zero(count: &u64) -> bool {
     *count == 0
 }
@@ -122,7 +126,8 @@ fn is_zero(count: &u64) -> bool {
 impl Fault {
     /// Only a partition can have `backoff`.
     pub(crate) fn at(message: &Message, action: Action, backoff: bool) -> Self {
-        let Message { route: Route { worker, peer, .. }, is_request, is_unanswered, sent, .. } = *message;
+        let Message { route: Route { worker, peer, .. }, is_request, is_unanswered, sent, .. } =
+            *message;
         Self {
             sent_ns: sent.0,
             worker,
@@ -243,7 +248,11 @@ impl Case {
     }
 
     pub(crate) fn with_warm_up(&self, length: Duration) -> Self {
-        Self { warm_up_ms: ticks(length), warm_up_us: u64::from(length.subsec_micros() % 1000), ..self.clone() }
+        Self {
+            warm_up_ms: ticks(length),
+            warm_up_us: u64::from(length.subsec_micros() % 1000),
+            ..self.clone()
+        }
     }
 
     pub(crate) fn with_faults(&self, faults: Vec<Fault>) -> Self {
@@ -253,7 +262,10 @@ impl Case {
     /// Such as "after a pause of 2 s and a crash".
     pub(crate) fn describe(&self) -> String {
         let name = |fault: &Fault| match fault.is_race {
-            true => format!("a race in which one request is {} late", seconds(duration(fault.action.size()))),
+            true => format!(
+                "a race in which one request is {} late",
+                seconds(duration(fault.action.size()))
+            ),
             false => fault.action.name(duration(1)),
         };
         let names = Vec::from_iter(self.faults.iter().map(name));
@@ -292,7 +304,10 @@ impl Case {
         let times = [self.warm_up_ms, self.length_ms, self.settle_ms, self.recovery_ms].into_iter();
         let mut times = times.chain(self.faults.iter().map(|fault| fault.action.size()));
         let is_late = |fault: &Fault| Duration::from_nanos(fault.sent_ns) > duration(MAX_SIZE) * 10;
-        if times.any(|it| it > MAX_SIZE) || self.warm_up_us >= 1000 || self.faults.iter().any(is_late) {
+        if times.any(|it| it > MAX_SIZE)
+            || self.warm_up_us >= 1000
+            || self.faults.iter().any(is_late)
+        {
             Err("a duration is out of range")
         } else if self.faults.len() > MAX_FAULTS || self.extra_attempts > MAX_EXTRA_ATTEMPTS {
             Err("it has too many faults or attempts")
@@ -305,9 +320,13 @@ impl Case {
             .any(|it| it.after_clock_reads > 0 && it.action.kind() != "pause")
         {
             Err("only a pause can have `after_clock_reads`")
-        } else if self.faults.iter().any(|it| it.action == Action::Error && (!it.is_request || application.endpoint_at(it.peer).is_none())) {
+        } else if self.faults.iter().any(|it| {
+            it.action == Action::Error
+                && (!it.is_request || application.endpoint_at(it.peer).is_none())
+        }) {
             Err("only a request to an endpoint can get an error")
-        } else if self.faults.iter().any(|it| it.is_race && !matches!(it.action, Action::Delay(_))) {
+        } else if self.faults.iter().any(|it| it.is_race && !matches!(it.action, Action::Delay(_)))
+        {
             Err("only a delay can have `is_race`")
         } else if !self.faults.iter().all(|fault| fault.action.has_valid_percentage()) {
             Err("a percentage is out of range")

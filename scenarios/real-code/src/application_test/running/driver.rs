@@ -17,10 +17,10 @@ pub(crate) use workers::Worker;
 
 use super::case::{Case, Fault};
 use super::history::{Entry, History};
+use crate::RealError;
 use crate::application_test::checking::outcome::Outcome;
 use crate::application_test::description::application::{Application, SHARED_DIRECTORY, failure};
 use crate::application_test::description::config::APP_FILE;
-use crate::RealError;
 use crate::campaign::injector::Injector;
 use crate::campaign::workload::MAX_ENTRIES;
 use crate::virtual_time::machines::{Activity, Machines};

@@ -80,9 +80,9 @@ impl History {
     }
 
     pub(crate) fn messages(&self) -> impl DoubleEndedIterator<Item = &Message> {
-        self.log
-            .iter()
-            .filter_map(|(_, entry)| if let Entry::Message(it) = entry { Some(&**it) } else { None })
+        self.log.iter().filter_map(
+            |(_, entry)| if let Entry::Message(it) = entry { Some(&**it) } else { None },
+        )
     }
 
     /// The name and state of a worker that has only ever failed, as have all with its command.
@@ -106,4 +106,3 @@ impl History {
         }
     }
 }
-

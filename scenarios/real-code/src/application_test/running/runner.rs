@@ -60,7 +60,9 @@ impl<'a> Runner<'a> {
 
     /// Takes the snapshot of a case, unless there is one. Returns false if the programs cannot be forked.
     pub(crate) fn prepare(&mut self, case: &Case) -> Result<bool, RealError> {
-        if !self.snapshots.contains_key(&case.warm_up()) && self.application.slowness.get().is_none() {
+        if !self.snapshots.contains_key(&case.warm_up())
+            && self.application.slowness.get().is_none()
+        {
             let Driver { machines, history, .. } = self.load(Conditions::default(), case)?;
             let _only_the_first = self.application.files.set(machines.files_read());
             self.snapshots.insert(case.warm_up(), machines.freeze()?.map(|it| (it, history)));
@@ -79,15 +81,18 @@ impl<'a> Runner<'a> {
         let (application, clients) = (self.application, self.application.workers.len());
         let conditions = Conditions { clients, seed: case.seed, jitter: case.jitter };
         let mut driver = match self.snapshots.get_mut(&case.warm_up()) {
-            Some(Ok((machines, history))) => Driver::new(application, machines.fork(conditions)?, history.clone()),
+            Some(Ok((machines, history))) => {
+                Driver::new(application, machines.fork(conditions)?, history.clone())
+            }
             Some(Err(why)) => {
-                application.slowness.get_or_init(|| format!("every run starts the programs again: {why}"));
+                application
+                    .slowness
+                    .get_or_init(|| format!("every run starts the programs again: {why}"));
                 self.load(conditions, case)?
             }
             None => self.load(conditions, case)?,
         };
-        let t0 = std::time::Instant::now(); let r0 = driver.run(case, mode); if std::env::var("LLD").is_ok() { let h = &driver.history; eprintln!("DBG {:?} w{} steps {} load {} ops {} end {} settle {} {:?}", t0.elapsed(), case.warm_up_ms, h.steps, h.load_steps, h.operations().len(), h.end, case.settle_ms, Vec::from_iter(case.faults.iter().map(|f| (f.action, f.sent_ns / 1000000, f.site.as_ref().map(|s| &s.step))))); } //DBG
-        match r0 {
+        match driver.run(case, mode) {
             Ok(()) => Ok(driver.history),
             Err(error) => Err(self.keep(case, driver.history, error)),
         }
@@ -128,7 +133,10 @@ impl<'a> Runner<'a> {
     pub(crate) fn recheck(&mut self, run: Run) -> Result<Run, RealError> {
         let Application { file, has_flickered, is_sampled, .. } = self.application;
         if run.case.extra_attempts > 0
-            || file.invariants.iter().all(|it| it.must_always_hold() || run.history.violation(&it.name).is_none())
+            || file
+                .invariants
+                .iter()
+                .all(|it| it.must_always_hold() || run.history.violation(&it.name).is_none())
         {
             return Ok(run);
         }
@@ -159,7 +167,11 @@ impl<'a> Runner<'a> {
                     && !it.route.is_reliable
             });
             let nearest = candidates.min_by_key(|it| {
-                (it.label != old.message, it.route.worker != old.worker, it.sent.0.abs_diff(old.sent_ns))
+                (
+                    it.label != old.message,
+                    it.route.worker != old.worker,
+                    it.sent.0.abs_diff(old.sent_ns),
+                )
             });
             if let Some(message) = nearest {
                 case.faults[index] = old.moved_to(message);

@@ -30,13 +30,17 @@ impl Violation {
 impl Cause for Violation {
     const IS_TRANSITIVE: bool = true;
 
-    /// Only the faults that are injected at every step can show that two places are separate.
+    /// Only the faults that are injected at every step can show that two places are separate. One race
+    /// can be brought about at most steps of its job, so those cannot.
     fn explains(&self, other: &Self) -> bool {
         let position = |it: &Self| it.site.as_ref()?.position.filter(|_| it.has_one_fault);
         let step = |it: &Self| it.site.as_ref().map(|it| it.step.clone());
         self.is_same_harm(other)
             && match (position(self), position(other)) {
-                (Some((kind, own)), Some(theirs)) => step(self) == step(other) || kind == theirs.0 && own.abs_diff(theirs.1) <= 1,
+                (Some((kind, own)), Some(theirs)) => {
+                    step(self) == step(other)
+                        || kind == theirs.0 && (kind == Site::RACE || own.abs_diff(theirs.1) <= 1)
+                }
                 _ => true,
             }
     }
@@ -54,8 +58,9 @@ impl Cause for Violation {
         Some(format!("{} {} {step} {position:?}", self.check, self.follows_data_loss))
     }
 
-    fn sign(&self, finding: &mut TestFinding, _is_exact: bool) {
-        finding.sign_invariant(self.site.as_ref().map(|it| &*it.step));
+    fn sign(&self, finding: &mut TestFinding, is_exact: bool) {
+        let is_at_step = self.site.as_ref().is_some_and(|it| it.position.is_some());
+        finding.sign_invariant(self.site.as_ref().map(|it| &*it.step), is_exact || is_at_step);
     }
 
     fn distinguish(&self, finding: &mut TestFinding, others: &[TestFinding]) {

@@ -19,8 +19,13 @@ impl Progress {
     pub(super) fn new(Standard { work, start_up, heartbeats, .. }: &Standard) -> Self {
         let mut names = Vec::from_iter(work.iter().take(MAX_NAMES).map(String::as_str));
         names.extend((work.len() > MAX_NAMES).then_some("..."));
-        let counts = format!("steps: {} in the work, {start_up} in the start-up, {heartbeats} in heartbeats", work.len());
-        let news = [counts].into_iter().chain((!work.is_empty()).then(|| format!("the work: {}", names.join(", "))));
+        let counts = format!(
+            "steps: {} in the work, {start_up} in the start-up, {heartbeats} in heartbeats",
+            work.len()
+        );
+        let news = [counts]
+            .into_iter()
+            .chain((!work.is_empty()).then(|| format!("the work: {}", names.join(", "))));
         Self { tiers: BTreeMap::new(), news: news.collect(), started: Epoch::now() }
     }
 
@@ -51,16 +56,26 @@ impl Progress {
         if self.is_complete() {
             return;
         }
-        let (finished, open): (Vec<_>, Vec<_>) = self.tiers.iter().partition(|(_, it)| it.0 >= it.1);
+        let (finished, open): (Vec<_>, Vec<_>) =
+            self.tiers.iter().partition(|(_, it)| it.0 >= it.1);
         if !finished.is_empty() {
             let names = Vec::from_iter(finished.iter().map(|it| it.0.name()));
             report.add_coverage(&format!("Finished: {}.", names.join(", ")));
         }
-        let left = Vec::from_iter(open.iter().map(|(tier, (done, planned))| format!("{} ({done} of {planned})", tier.name())));
+        let left = Vec::from_iter(
+            open.iter()
+                .map(|(tier, (done, planned))| format!("{} ({done} of {planned})", tier.name())),
+        );
         report.add_coverage(&format!("Unfinished: {}.", left.join(", ")));
-        let (done, planned) = self.tiers.values().fold((0, 0), |sum, it| (sum.0 + it.0, sum.1 + it.1));
-        if let Some(seconds) = (self.started.elapsed().as_secs() * planned.saturating_sub(done)).checked_div(done) {
-            report.add_coverage(&format!("At this pace, the rest would take at least {} min more.", seconds.div_ceil(60).max(1)));
+        let (done, planned) =
+            self.tiers.values().fold((0, 0), |sum, it| (sum.0 + it.0, sum.1 + it.1));
+        if let Some(seconds) =
+            (self.started.elapsed().as_secs() * planned.saturating_sub(done)).checked_div(done)
+        {
+            report.add_coverage(&format!(
+                "At this pace, the rest would take at least {} min more.",
+                seconds.div_ceil(60).max(1)
+            ));
         }
     }
 }

@@ -40,7 +40,9 @@ impl ApplicationArtifact {
         };
         let case = self.case.clone().masked();
         let run = runner.run_in(case.clone(), Mode::Full)?;
-        if let Some((name, worker)) = run.history.broken_worker(application).filter(|_| case.faults.is_empty()) {
+        if let Some((name, worker)) =
+            run.history.broken_worker(application).filter(|_| case.faults.is_empty())
+        {
             let why = format!("{name} fails without any fault: {}", worker.last_failure);
             return Ok((run, Err(why)));
         }
@@ -57,8 +59,11 @@ impl ApplicationArtifact {
         let faults = case.faults.iter().map(|it| Fault { action: longer(it), ..it.clone() });
         let mut cases =
             vec![runner.aim(case.clone(), 0)?, runner.aim(case.with_faults(faults.collect()), 0)?];
-        let is_alike =
-            |new: &Fault| case.faults.iter().any(|old| (old.action.kind(), old.is_race) == (new.action.kind(), new.is_race));
+        let is_alike = |new: &Fault| {
+            case.faults
+                .iter()
+                .any(|old| (old.action.kind(), old.is_race) == (new.action.kind(), new.is_race))
+        };
         let Standard { cases: standard, deferred, .. } = Standard::plan(application, &survey);
         let others = enumerated(application, &survey, &standard);
         let singles = standard.into_iter().map(|it| it.case).chain(deferred).chain(others);
@@ -91,8 +96,7 @@ impl ApplicationArtifact {
         application: &Application,
         limits: &ReplayLimits<'_>,
     ) -> Result<ApplicationReplay, RealError> {
-        limits
-            .enforce(application.timing(), || self.replay_on(&mut tester(application), limits))
+        limits.enforce(application.timing(), || self.replay_on(&mut tester(application), limits))
     }
 
     fn replay_on(
@@ -140,7 +144,8 @@ impl ApplicationArtifact {
         let (run, _) = self.find(&mut tester, &ReplayLimits::new(None, None, &|_, _| {}))?;
         let Some(witness) = witness(run, &self.check) else { return Ok(None) };
         let survey = Survey::take(&mut tester.runner, witness.case().seed)?;
-        let standard = Standard::plan(application, &survey).cases.into_iter().map(|it| it.case).collect();
+        let standard =
+            Standard::plan(application, &survey).cases.into_iter().map(|it| it.case).collect();
         tester.knowledge = Some(Arc::new(Knowledge { survey, standard }));
         let shrunk = shrink(&mut tester, witness, max_runs);
         let (finding, artifact) = tester.explain(&shrunk);

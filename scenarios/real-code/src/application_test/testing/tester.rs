@@ -57,10 +57,12 @@ impl Tester<'_> {
     /// The cases in which a more ordinary fault takes the place of this one: a late start for any
     /// other delay, a crash for a power loss, or a pause for a partition. A race is as ordinary as any.
     fn more_ordinary(&self, case: &Case, fault: &Fault) -> Vec<Case> {
-        let is_delay = ["pause", "delay", "partition", "clock", "server"].contains(&fault.action.kind())
+        let is_delay = ["pause", "delay", "partition", "clock", "server"]
+            .contains(&fault.action.kind())
             && !fault.action.stops_server()
             && !fault.is_race;
-        let faults = self.standard().filter(|it| it.warm_up() == case.warm_up()).flat_map(|it| &it.faults);
+        let faults =
+            self.standard().filter(|it| it.warm_up() == case.warm_up()).flat_map(|it| &it.faults);
         let late = faults.filter(|it| is_delay && matches!(it.action, Action::Late(_)));
         // The cause stays the same, so the site does too.
         let late = late.map(|it| Fault { site: fault.site.clone(), ..it.clone() });
@@ -145,11 +147,17 @@ impl workload::Runner for Tester<'_> {
         let [only] = &case.faults[..] else { return Vec::new() };
         // The plan has already chosen the occurrence of a race that needs the shortest delay.
         let is_alike = |fault: &Fault| {
-            discriminant(&fault.action) == discriminant(&only.action) && fault.message != only.message && !fault.is_race && !only.is_race
+            discriminant(&fault.action) == discriminant(&only.action)
+                && fault.message != only.message
+                && !fault.is_race
+                && !only.is_race
         };
         let others = self.standard().filter(|other| other.faults.iter().any(is_alike));
         let extra_attempts = case.extra_attempts;
-        others.take(MAX_ALTERNATIVES).map(|other| Case { extra_attempts, ..other.clone() }).collect()
+        others
+            .take(MAX_ALTERNATIVES)
+            .map(|other| Case { extra_attempts, ..other.clone() })
+            .collect()
     }
 
     fn cause(witness: &Witness<Self>) -> Violation {
@@ -157,15 +165,21 @@ impl workload::Runner for Tester<'_> {
     }
 
     fn describe(&self, witness: &Witness<Self>) -> (TestFinding, ApplicationArtifact) {
-        let (run, name, application) = (&witness.run.run, &witness.violation, self.runner.application);
+        let (run, name, application) =
+            (&witness.run.run, &witness.violation, self.runner.application);
         match name.is_empty() {
             true => self.describe_failure(run),
-            false => (outline(application, run, name), ApplicationArtifact::new(application, run, name)),
+            false => {
+                (outline(application, run, name), ApplicationArtifact::new(application, run, name))
+            }
         }
     }
 
     fn explain(&mut self, shrunk: &Shrunk<Self>) -> (TestFinding, ApplicationArtifact) {
         let (run, name) = (&shrunk.shortest.run.run, &shrunk.shortest.violation);
-        (finding(&mut self.runner, run, name), ApplicationArtifact::new(self.runner.application, run, name))
+        (
+            finding(&mut self.runner, run, name),
+            ApplicationArtifact::new(self.runner.application, run, name),
+        )
     }
 }

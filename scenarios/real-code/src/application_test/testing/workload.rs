@@ -2,20 +2,23 @@
 
 use super::progress::Progress;
 use super::tester::{Knowledge, Tester, Trial};
-use crate::application_test::description::application::{Application, failure};
+use crate::RealError;
 use crate::application_test::checking::catalogue;
 use crate::application_test::checking::outcome::Verdict;
+use crate::application_test::description::application::{Application, failure};
 use crate::application_test::description::config::{PROGRESS, RECOVERY};
 use crate::application_test::observation::{Anomaly, anomalies};
-use crate::application_test::planning::{Recovery, Search, Standard, Survey, Tier, baseline, diagnose, enumerated, longer_outage, unsurveyed_work};
+use crate::application_test::planning::{
+    Recovery, Search, Standard, Survey, Tier, baseline, diagnose, enumerated, longer_outage,
+    unsurveyed_work,
+};
 use crate::application_test::reporting::artifact::ApplicationArtifact;
 use crate::application_test::reporting::story::guarantee;
 use crate::application_test::running::{Case, MAX_EXTRA_ATTEMPTS, Run, Runner};
-use crate::RealError;
 use crate::campaign::budget::Budget;
+use crate::campaign::fault::seconds;
 use crate::campaign::run::{Plan, run, stamp, unprepared};
 use crate::campaign::schedule::{Job, Source};
-use crate::campaign::fault::seconds;
 use crate::campaign::tally::Tally;
 use crate::campaign::workload::{Observation, Witness, Workload};
 use crate::campaign::{Observer, Settings, TestOptions};
@@ -67,17 +70,31 @@ pub fn test(
         let mut tester = Tester { runner: Runner::new(application), knowledge: None };
         let (plan, mut report) = (plan(&mut tester, budget.options), empty_report(application));
         // A worker has failed to start, or has kept the run from going on.
-        let failed = tester.runner.unfinished.take().filter(|_| !budget.is_interrupted()).map(|it| tester.describe_failure(&it));
-        let replay = failed.and_then(|(finding, artifact)| observer.save_note(&stamp(report.clone(), budget), &finding, &artifact));
-        let see = replay.map(|it| format!("; to repeat the run, use `{it}`, whose directory has the whole log of each worker"));
+        let failed = tester
+            .runner
+            .unfinished
+            .take()
+            .filter(|_| !budget.is_interrupted())
+            .map(|it| tester.describe_failure(&it));
+        let replay = failed.and_then(|(finding, artifact)| {
+            observer.save_note(&stamp(report.clone(), budget), &finding, &artifact)
+        });
+        let see = replay.map(|it| {
+            format!(
+                "; to repeat the run, use `{it}`, whose directory has the whole log of each worker"
+            )
+        });
         match plan {
             Ok(Ok(plan)) => {
                 let knowledge = tester.knowledge.clone();
-                let new_tester = || Tester { runner: Runner::new(application), knowledge: knowledge.clone() };
+                let new_tester =
+                    || Tester { runner: Runner::new(application), knowledge: knowledge.clone() };
                 Ok(run(plan, report, (tester, new_tester), budget, observer))
             }
             Ok(Err(problem)) => {
-                report.adapter_checks.push(doubt("the application works", problem + &see.unwrap_or_default()));
+                report
+                    .adapter_checks
+                    .push(doubt("the application works", problem + &see.unwrap_or_default()));
                 Ok(stamp(report, budget))
             }
             Err(RealError::Io(action, why)) if see.is_some() => {
@@ -89,17 +106,21 @@ pub fn test(
 }
 
 fn standard_job(tier: Tier, case: Case) -> Job<Case, Purpose> {
-    let site = case.faults.last().and_then(|it| it.site.as_ref());
+    let site = case.faults.last().filter(|it| !it.is_race).and_then(|it| it.site.as_ref());
     let step = site.filter(|it| it.position.is_some()).map(|it| it.step.clone());
     Job { source: Source::Standard, case, purpose: Some(tier), step, rank: tier as u8 }
 }
 
 /// The inner error is why a test would prove nothing.
-fn plan<'a>(tester: &mut Tester<'a>, options: &TestOptions) -> Result<Result<Plan<Tester<'a>, Workers<'a>>, String>, RealError> {
+fn plan<'a>(
+    tester: &mut Tester<'a>,
+    options: &TestOptions,
+) -> Result<Result<Plan<Tester<'a>, Workers<'a>>, String>, RealError> {
     let runner = &mut tester.runner;
     let (application, mut survey) = (runner.application, Survey::take(runner, options.seed)?);
     if let Some(problem) = survey.why_broken(application) {
-        runner.unfinished = Some(Run { case: survey.base, history: survey.history, is_quick: false });
+        runner.unfinished =
+            Some(Run { case: survey.base, history: survey.history, is_quick: false });
         return Ok(Err(problem));
     }
     let baseline = baseline(runner, &mut survey)?;
@@ -108,13 +129,21 @@ fn plan<'a>(tester: &mut Tester<'a>, options: &TestOptions) -> Result<Result<Pla
     }
     let first = runner.recheck(baseline)?;
     let standard = Standard::plan(application, &survey);
-    let mut jobs = Vec::from_iter(standard.cases.iter().map(|it| standard_job(it.tier, it.case.clone())));
+    let mut jobs =
+        Vec::from_iter(standard.cases.iter().map(|it| standard_job(it.tier, it.case.clone())));
     if !survey.has_ended && application.file.duration.or(application.file.warm_up).is_none() {
-        jobs.push(standard_job(Tier::RareJobs, Case { looks_ahead: true, ..Case::first(options.seed) }));
+        jobs.push(standard_job(
+            Tier::RareJobs,
+            Case { looks_ahead: true, ..Case::first(options.seed) },
+        ));
     }
-    let others = standard.deferred.iter().cloned().chain(enumerated(application, &survey, &standard.cases));
+    let others =
+        standard.deferred.iter().cloned().chain(enumerated(application, &survey, &standard.cases));
     jobs.extend(others.map(|it| Source::Enumerated.job(it)));
-    let knowledge = Arc::new(Knowledge { standard: standard.cases.iter().map(|it| it.case.clone()).collect(), survey });
+    let knowledge = Arc::new(Knowledge {
+        standard: standard.cases.iter().map(|it| it.case.clone()).collect(),
+        survey,
+    });
     let survey = &knowledge.survey;
     let workload = Workers {
         application,
@@ -161,7 +190,12 @@ fn doubt(name: &str, problem: String) -> AdapterCheckRow {
 
 impl Workers<'_> {
     /// The further cases to which a standard one leads.
-    fn follow_ups(&mut self, tier: Tier, run: &Run, anomalies: &[Anomaly]) -> Vec<Job<Case, Purpose>> {
+    fn follow_ups(
+        &mut self,
+        tier: Tier,
+        run: &Run,
+        anomalies: &[Anomaly],
+    ) -> Vec<Job<Case, Purpose>> {
         let (longer, omission) = longer_outage(self.application, run);
         self.omissions.extend(omission);
         let mut jobs = Vec::from_iter(longer.map(|case| standard_job(Tier::Long, case)));
@@ -169,11 +203,16 @@ impl Workers<'_> {
         if tier >= Tier::Long {
             return jobs;
         }
-        let sequels = self.recovery.sequels(self.application, &self.knowledge.survey, run, anomalies);
+        let sequels =
+            self.recovery.sequels(self.application, &self.knowledge.survey, run, anomalies);
         jobs.extend(sequels.races.into_iter().map(|case| standard_job(Tier::Races, case)));
         jobs.extend(sequels.essential.into_iter().map(|case| standard_job(Tier::Recovery, case)));
         for case in sequels.at_points {
-            jobs.push(if self.recovery_cases > 0 { standard_job(Tier::Recovery, case) } else { Source::FollowUp.job(case) });
+            jobs.push(if self.recovery_cases > 0 {
+                standard_job(Tier::Recovery, case)
+            } else {
+                Source::FollowUp.job(case)
+            });
             self.recovery_cases = self.recovery_cases.saturating_sub(1);
         }
         jobs
@@ -235,9 +274,15 @@ impl<'a> Workload<Tester<'a>> for Workers<'a> {
         case.extra_attempts = if has_flickered { MAX_EXTRA_ATTEMPTS } else { 0 };
     }
 
-    fn observe(&mut self, tier: Purpose, Trial { run, rare }: &Trial, tally: &mut Tally) -> Observation<Tester<'a>, Purpose> {
+    fn observe(
+        &mut self,
+        tier: Purpose,
+        Trial { run, rare }: &Trial,
+        tally: &mut Tally,
+    ) -> Observation<Tester<'a>, Purpose> {
         let mut seen = Observation::default();
-        seen.follow_ups.extend(rare.cases.iter().map(|case| standard_job(Tier::RareJobs, case.clone())));
+        seen.follow_ups
+            .extend(rare.cases.iter().map(|case| standard_job(Tier::RareJobs, case.clone())));
         rare.doubt.iter().for_each(|doubt| tally.report.add_doubt(doubt));
         for kind in run.case.faults.iter().flat_map(|it| it.kinds(self.application)) {
             self.missing_kinds.retain(|it| it != kind);
@@ -257,13 +302,19 @@ impl<'a> Workload<Tester<'a>> for Workers<'a> {
         tally.violated.extend(seen.bugs.iter().cloned());
         self.fails_without_faults |= run.case.faults.is_empty() && !seen.bugs.is_empty();
         if seen.bugs.is_empty() {
-            let anomalies = anomalies(run.history.operations(), |it| self.knowledge.survey.focus.covers(it));
+            let anomalies =
+                anomalies(run.history.operations(), |it| self.knowledge.survey.focus.covers(it));
             self.warn(run, &anomalies, tally);
             self.search.observe(&self.knowledge.survey, &run.case, &run.history);
-            seen.follow_ups.extend(tier.map(|tier| self.follow_ups(tier, run, &anomalies)).unwrap_or_default());
+            seen.follow_ups.extend(
+                tier.map(|tier| self.follow_ups(tier, run, &anomalies)).unwrap_or_default(),
+            );
         }
-        tally.report.suite.planned += seen.follow_ups.iter().filter(|it| it.source == Source::Standard).count() as u64;
-        tier.into_iter().for_each(|own| self.progress.ran(own, seen.follow_ups.iter().all(|it| it.purpose != tier)));
+        tally.report.suite.planned +=
+            seen.follow_ups.iter().filter(|it| it.source == Source::Standard).count() as u64;
+        tier.into_iter().for_each(|own| {
+            self.progress.ran(own, seen.follow_ups.iter().all(|it| it.purpose != tier))
+        });
         seen
     }
 
@@ -281,12 +332,13 @@ impl<'a> Workload<Tester<'a>> for Workers<'a> {
     fn is_exhausted(&self, report: &TestReport) -> bool {
         let mut own = report.declares.iter().filter(|name| *name != RECOVERY);
         // A later standard case may show another cause, unless it fails for the same one as every run.
-        (self.fails_without_faults || self.progress.is_complete()) && own.all(|name| {
-            report
-                .findings
-                .iter()
-                .any(|finding| finding.is_of_check(name) && !finding.follows_data_loss())
-        })
+        (self.fails_without_faults || self.progress.is_complete())
+            && own.all(|name| {
+                report
+                    .findings
+                    .iter()
+                    .any(|finding| finding.is_of_check(name) && !finding.follows_data_loss())
+            })
     }
 
     fn finish(self, report: &mut TestReport) {
@@ -310,8 +362,7 @@ impl<'a> Workload<Tester<'a>> for Workers<'a> {
                  make the work more frequent, or set a `duration` that includes it",
             );
         }
-        if survey.history.has_leaders && self.leader_changes == 0 && report.findings.is_empty()
-        {
+        if survey.history.has_leaders && self.leader_changes == 0 && report.findings.is_empty() {
             report.warnings.push("no leader changed, so failover was not tested".to_owned());
         }
     }

@@ -67,7 +67,12 @@ pub(super) struct Session {
 }
 
 impl Session {
-    pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>, frames: &mut Vec<Frame>) -> Decoded {
+    pub(super) fn next(
+        &mut self,
+        sender: Sender,
+        input: &mut Reader<'_>,
+        frames: &mut Vec<Frame>,
+    ) -> Decoded {
         if input.0.starts_with(b"A") {
             let is_known = input.frame(PREFACE.len())?.0 == PREFACE;
             return is_known.then(|| "connection.header".to_owned()).ok_or(Stuck::Malformed);
@@ -91,10 +96,17 @@ impl Session {
         }))
     }
 
-    fn method(&mut self, key: (bool, i16), mut frame: Reader<'_>, frames: &mut Vec<Frame>) -> Option<String> {
+    fn method(
+        &mut self,
+        key: (bool, i16),
+        mut frame: Reader<'_>,
+        frames: &mut Vec<Frame>,
+    ) -> Option<String> {
         let (class, method) = (frame.int16()?, frame.int16()?);
         // The id of a reply differs from that of its request only in the last digit.
-        let channel = [key.1, class, method / 10].iter().fold(0, |all, it| all << 16 | u64::from(it.cast_unsigned()));
+        let channel = [key.1, class, method / 10]
+            .iter()
+            .fold(0, |all, it| all << 16 | u64::from(it.cast_unsigned()));
         let (_, class, methods) = METHODS.iter().find(|it| it.0 == class)?;
         let name = format!("{class}.{}", methods.iter().find(|it| it.0 == method)?.1);
         let after = match &*name {
@@ -111,13 +123,20 @@ impl Session {
         let before = format!("{name} {route}");
         let frame = Some(match &*name {
             "basic.get-ok" => Status::Done.reply(channel),
-            _ => Command { is_claim: !key.0, ..Command::new(&name, Effect::Change).on(route) }.notice(),
+            _ => Command { is_claim: !key.0, ..Command::new(&name, Effect::Change).on(route) }
+                .notice(),
         });
         self.contents.insert(key, Content { before, after, frame, ..Content::default() });
         Some(String::new())
     }
 
-    fn content(&mut self, key: (bool, i16), is_header: bool, frame: Reader<'_>, frames: &mut Vec<Frame>) -> Option<String> {
+    fn content(
+        &mut self,
+        key: (bool, i16),
+        is_header: bool,
+        frame: Reader<'_>,
+        frames: &mut Vec<Frame>,
+    ) -> Option<String> {
         let content = self.contents.get_mut(&key)?;
         if is_header {
             content.read_header(frame)?;
@@ -172,7 +191,9 @@ fn meaning(name: &str, (is_from_client, channel): (bool, u64), mut arguments: Re
         "basic.get-empty" => Status::Empty.reply(channel),
         _ if !is_from_client && name.ends_with("-ok") => Status::Done.reply(channel),
         _ if !is_from_client || name.ends_with("-ok") => command(Effect::Chatter).notice(),
-        "basic.get" => Command { is_claim: true, ..command(Effect::Change).on(target) }.request(channel),
+        "basic.get" => {
+            Command { is_claim: true, ..command(Effect::Change).on(target) }.request(channel)
+        }
         "queue.purge" | "queue.delete" => command(Effect::Change).on(target).request(channel),
         "basic.recover" | "tx.commit" => command(Effect::Change).request(channel),
         "basic.consume" | "queue.declare" => command(Effect::Read).on(target).request(channel),

@@ -67,8 +67,15 @@ pub(crate) enum Call {
 /// The end of a request or of a reply. A reply answers the oldest open request on its channel.
 #[derive(Clone, Debug)]
 pub(crate) enum Frame {
-    Request { channel: u64, call: Call },
-    Reply { channel: u64, status: Status, is_in_transaction: bool },
+    Request {
+        channel: u64,
+        call: Call,
+    },
+    Reply {
+        channel: u64,
+        status: Status,
+        is_in_transaction: bool,
+    },
     /// A message of either side that gets no reply, and is none.
     Notice(Call),
 }

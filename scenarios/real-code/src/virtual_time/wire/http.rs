@@ -39,11 +39,19 @@ pub(super) fn is_request(bytes: &[u8]) -> bool {
 }
 
 impl Session {
-    pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>, frames: &mut Vec<Frame>) -> Decoded {
+    pub(super) fn next(
+        &mut self,
+        sender: Sender,
+        input: &mut Reader<'_>,
+        frames: &mut Vec<Frame>,
+    ) -> Decoded {
         let text = self.part(sender, input)?;
         let side = &mut self.sides[sender as usize];
         // A reply of unknown length may be a stream that never ends.
-        if matches!((side.expected, sender), (Expected::Head, _) | (Expected::Chunk | Expected::Anything, Sender::Server)) {
+        if matches!(
+            (side.expected, sender),
+            (Expected::Head, _) | (Expected::Chunk | Expected::Anything, Sender::Server)
+        ) {
             frames.extend(side.frame.take().map(etcd::from_gateway));
         }
         Ok(text)
@@ -122,7 +130,10 @@ impl Session {
         side.frame = match (sender, &words[..]) {
             (Sender::Client, [method, target, ..]) => {
                 let (method, target) = (operation.unwrap_or(method.clone()), target.clone());
-                Some(Frame::Request { channel: 0, call: Call::Http { method, target, body: String::new() } })
+                Some(Frame::Request {
+                    channel: 0,
+                    call: Call::Http { method, target, body: String::new() },
+                })
             }
             (Sender::Server, [code, ..]) => match code.parse::<u16>().unwrap_or_default() {
                 100..200 => None,

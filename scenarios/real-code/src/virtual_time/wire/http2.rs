@@ -37,14 +37,21 @@ pub(super) struct Session {
 }
 
 impl Session {
-    pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>, frames: &mut Vec<Frame>) -> Decoded {
+    pub(super) fn next(
+        &mut self,
+        sender: Sender,
+        input: &mut Reader<'_>,
+        frames: &mut Vec<Frame>,
+    ) -> Decoded {
         if let Some(rest) = input.0.strip_prefix(PREFACE) {
             input.0 = rest;
             return Ok(String::new());
         }
         let [a, b, c, kind, flags, stream @ ..] = input.array::<9>().ok_or(Stuck::Incomplete)?;
         let body = input.frame(u32::from_be_bytes([0, a, b, c]))?;
-        Ok(body.render(|body| self.frame(sender, (kind, flags, i32::from_be_bytes(stream)), body, frames)))
+        Ok(body.render(|body| {
+            self.frame(sender, (kind, flags, i32::from_be_bytes(stream)), body, frames)
+        }))
     }
 
     fn frame(
@@ -59,9 +66,10 @@ impl Session {
             body.0 = body.0.get(..body.0.len().checked_sub(padding)?)?;
         }
         match kind {
-            0 => {
-                self.calls.get_mut(&stream).map_or(Some(String::new()), |it| it.data((sender, stream as u64), body, frames))
-            }
+            0 => self
+                .calls
+                .get_mut(&stream)
+                .map_or(Some(String::new()), |it| it.data((sender, stream as u64), body, frames)),
             1 | 9 => {
                 body.take(if flags & PRIORITY == 0 { 0 } else { 5 })?;
                 self.blocks[sender as usize].extend_from_slice(body.0);
@@ -101,7 +109,12 @@ impl Session {
 }
 
 impl Call {
-    fn data(&mut self, (sender, stream): (Sender, u64), body: Reader<'_>, frames: &mut Vec<Frame>) -> Option<String> {
+    fn data(
+        &mut self,
+        (sender, stream): (Sender, u64),
+        body: Reader<'_>,
+        frames: &mut Vec<Frame>,
+    ) -> Option<String> {
         let (buffer, mut parts) = (&mut self.buffers[sender as usize], Vec::new());
         buffer.extend_from_slice(body.0);
         while let Some(&[is_compressed, ref length @ ..]) = buffer.first_chunk::<5>()

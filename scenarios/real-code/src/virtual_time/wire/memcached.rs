@@ -32,7 +32,12 @@ pub(super) struct Session {
 }
 
 impl Session {
-    pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>, frames: &mut Vec<Frame>) -> Decoded {
+    pub(super) fn next(
+        &mut self,
+        sender: Sender,
+        input: &mut Reader<'_>,
+        frames: &mut Vec<Frame>,
+    ) -> Decoded {
         if let Some(&(REQUEST | RESPONSE)) = input.0.first() {
             let length = Reader(input.0.get(8..).unwrap_or_default()).int32();
             let message = input.frame(i64::from(length.ok_or(Stuck::Incomplete)?).max(0) + 24)?;
@@ -40,7 +45,11 @@ impl Session {
         }
         let line = input.line()?;
         let (text, words) = (render(&line, input)?, Vec::from_iter(line.split(' ')));
-        frames.extend(if sender == Sender::Client { Some(request(&words)) } else { self.reply(words[0]) });
+        frames.extend(if sender == Sender::Client {
+            Some(request(&words))
+        } else {
+            self.reply(words[0])
+        });
         Ok(text)
     }
 
@@ -114,7 +123,8 @@ fn binary(mut body: Reader<'_>, frames: &mut Vec<Frame>) -> Option<String> {
     words.extend(ttl.map(|it| format!("ttl={}", u32::from_be_bytes(*it))));
     // A quiet command gets no reply, so each code has its own channel.
     frames.push(match magic {
-        REQUEST => command(&words[0], &value(key), ttl.map(|it| u32::from_be_bytes(*it).into())).request(code.into()),
+        REQUEST => command(&words[0], &value(key), ttl.map(|it| u32::from_be_bytes(*it).into()))
+            .request(code.into()),
         _ => Status::done_if(status == 0).reply(code.into()),
     });
     words.extend((version != 0).then(|| format!("cas={version}")));

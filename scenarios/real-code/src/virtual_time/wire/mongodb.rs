@@ -51,8 +51,10 @@ pub(super) fn next(sender: Sender, input: &mut Reader<'_>, frames: &mut Vec<Fram
 fn command(mut fields: Scalars) -> Command {
     let (verb, collection) = if fields.is_empty() { Default::default() } else { fields.remove(0) };
     let effect = match &*verb.to_lowercase() {
-        "find" | "aggregate" | "count" | "distinct" | "getmore" | "listindexes" | "listcollections" => Effect::Read,
-        "hello" | "ismaster" | "ping" | "buildinfo" | "endsessions" | "saslstart" | "saslcontinue" => Effect::Chatter,
+        "find" | "aggregate" | "count" | "distinct" | "getmore" | "listindexes"
+        | "listcollections" => Effect::Read,
+        "hello" | "ismaster" | "ping" | "buildinfo" | "endsessions" | "saslstart"
+        | "saslcontinue" => Effect::Chatter,
         _ => Effect::Change,
     };
     let is_claim = verb.eq_ignore_ascii_case("findandmodify");
@@ -99,7 +101,12 @@ fn sized<'a>(input: &mut Reader<'a>) -> Option<Reader<'a>> {
     input.take(length as usize).map(Reader)
 }
 
-fn document(input: &mut Reader<'_>, depth: usize, is_array: bool, scalars: &mut Scalars) -> Option<String> {
+fn document(
+    input: &mut Reader<'_>,
+    depth: usize,
+    is_array: bool,
+    scalars: &mut Scalars,
+) -> Option<String> {
     let (mut body, mut fields) = (sized(input).filter(|_| depth < MAX_DEPTH)?, Vec::new());
     while let kind @ 1.. = body.byte()? {
         let place = scalars.len();

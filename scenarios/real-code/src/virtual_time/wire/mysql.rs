@@ -64,7 +64,12 @@ pub(super) fn is_greeting(bytes: &[u8]) -> bool {
 }
 
 impl Session {
-    pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>, frames: &mut Vec<Frame>) -> Decoded {
+    pub(super) fn next(
+        &mut self,
+        sender: Sender,
+        input: &mut Reader<'_>,
+        frames: &mut Vec<Frame>,
+    ) -> Decoded {
         let header = input.little(4).ok_or(Stuck::Incomplete)?;
         let frame = input.frame(header & 0xff_ffff)?;
         let is_zero = matches!((sender, header >> 24), (Sender::Server, 0));
@@ -100,7 +105,12 @@ impl Session {
         text
     }
 
-    fn describe(&mut self, command: u8, body: Reader<'_>, executed: &mut Option<frame::Statement>) -> Option<String> {
+    fn describe(
+        &mut self,
+        command: u8,
+        body: Reader<'_>,
+        executed: &mut Option<frame::Statement>,
+    ) -> Option<String> {
         Some(match command {
             0x01 => "quit".to_owned(),
             0x02 => format!("USE {}", value(body.0)),
@@ -123,7 +133,8 @@ impl Session {
     }
 
     fn execute(&mut self, mut body: Reader<'_>) -> Option<frame::Statement> {
-        let with = |text: &String, parameters| Some(frame::Statement { text: text.clone(), parameters });
+        let with =
+            |text: &String, parameters| Some(frame::Statement { text: text.clone(), parameters });
         let (id, _flags_and_repetitions) = (body.little(4)?, body.take(5)?);
         *self.awaited.back_mut()? = Answer::Binary(id);
         if id == LAST_PREPARED
@@ -153,7 +164,8 @@ impl Session {
 
     /// The end of a result, with the server's status if its packet has that.
     fn end(&mut self, status: Status, flags: Option<u64>) -> Option<Frame> {
-        self.is_in_transaction = flags.map_or(self.is_in_transaction, |it| it & IN_TRANSACTION != 0);
+        self.is_in_transaction =
+            flags.map_or(self.is_in_transaction, |it| it & IN_TRANSACTION != 0);
         let Self { answered: channel, is_in_transaction, .. } = *self;
         let is_last = flags.is_none_or(|it| it & MORE_RESULTS == 0);
         is_last.then_some(Frame::Reply { channel, status, is_in_transaction })

@@ -49,7 +49,12 @@ pub(super) fn is_startup(bytes: &[u8]) -> bool {
 }
 
 impl Session {
-    pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>, frames: &mut Vec<Frame>) -> Decoded {
+    pub(super) fn next(
+        &mut self,
+        sender: Sender,
+        input: &mut Reader<'_>,
+        frames: &mut Vec<Frame>,
+    ) -> Decoded {
         if sender == Sender::Server && std::mem::take(&mut self.awaits_encryption) {
             frames.push(Status::Done.reply(0));
             return Ok(if input.byte() == Some(b'N') { "no encryption" } else { "" }.to_owned());
@@ -75,7 +80,12 @@ impl Session {
         })
     }
 
-    fn request(&mut self, kind: u8, mut body: Reader<'_>, frames: &mut Vec<Frame>) -> Option<String> {
+    fn request(
+        &mut self,
+        kind: u8,
+        mut body: Reader<'_>,
+        frames: &mut Vec<Frame>,
+    ) -> Option<String> {
         let just_parsed = self.just_parsed.take();
         Some(match kind {
             b'Q' => {
@@ -135,7 +145,12 @@ impl Session {
         self.status = self.status.into_iter().chain(status).min();
     }
 
-    fn response(&mut self, kind: u8, mut body: Reader<'_>, frames: &mut Vec<Frame>) -> Option<String> {
+    fn response(
+        &mut self,
+        kind: u8,
+        mut body: Reader<'_>,
+        frames: &mut Vec<Frame>,
+    ) -> Option<String> {
         match kind {
             b'2' | b't' => self.current = self.awaited.pop_front().unwrap_or_default(),
             b'Z' => {

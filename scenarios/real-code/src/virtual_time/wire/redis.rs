@@ -44,7 +44,8 @@ impl Session {
             false => input.line()?.split(' ').map(str::to_owned).collect(),
         };
         let command = words.first().map(|it| it.to_ascii_uppercase()).unwrap_or_default();
-        let is_load = command == "SCRIPT" && words.get(1).is_some_and(|it| it.eq_ignore_ascii_case("LOAD"));
+        let is_load =
+            command == "SCRIPT" && words.get(1).is_some_and(|it| it.eq_ignore_ascii_case("LOAD"));
         let (mut sent, mut source) = (words.clone(), None);
         if words.len() > 2 && (command == "EVAL" || is_load) {
             let place = 1 + usize::from(is_load);
@@ -101,7 +102,9 @@ impl Session {
 /// Whether a valid value is nil, zero, false, or a list of those.
 fn is_empty(input: &mut Reader<'_>) -> bool {
     match (input.byte(), input.until(b"\r\n").unwrap_or_default()) {
-        (Some(b'_'), _) | (Some(b'$' | b'*'), b"-1") | (Some(b':'), b"0") | (Some(b'#'), b"f") => true,
+        (Some(b'_'), _) | (Some(b'$' | b'*'), b"-1") | (Some(b':'), b"0") | (Some(b'#'), b"f") => {
+            true
+        }
         (Some(b'*' | b'~' | b'%'), count) => {
             (0..super::value(count).parse().unwrap_or(0_u32)).all(|_| is_empty(input))
         }

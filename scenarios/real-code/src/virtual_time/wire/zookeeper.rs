@@ -24,7 +24,12 @@ pub(super) fn is_connect(bytes: &[u8]) -> bool {
 }
 
 impl Session {
-    pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>, frames: &mut Vec<Frame>) -> Decoded {
+    pub(super) fn next(
+        &mut self,
+        sender: Sender,
+        input: &mut Reader<'_>,
+        frames: &mut Vec<Frame>,
+    ) -> Decoded {
         let length = input.int32().ok_or(Stuck::Incomplete)?;
         let body = input.frame(length)?;
         let is_connected = std::mem::replace(&mut self.is_connected[sender as usize], true);
@@ -74,7 +79,9 @@ fn frame(sender: Sender, is_connected: bool, mut body: Reader<'_>) -> Option<Fra
         }
         (Sender::Client, true) => command(body.int32()?, body).request(channel),
         (Sender::Server, false) => Status::Done.reply(channel),
-        (Sender::Server, true) if id == NOTIFICATION => Command::new("watch event", Effect::Read).notice(),
+        (Sender::Server, true) if id == NOTIFICATION => {
+            Command::new("watch event", Effect::Read).notice()
+        }
         (Sender::Server, true) => {
             let (_last_transaction, error) = (body.int64()?, body.int32()?);
             if error == 0 { Status::Done } else { Status::Failed }.reply(channel)

@@ -107,7 +107,10 @@ impl<'a> Runs<'a> {
             picks.extend(Pick::pair(
                 [change, first],
                 [
-                    format!("the last successful write to `{}`", crate::secrets::mask(self.steps[first].object())),
+                    format!(
+                        "the last successful write to `{}`",
+                        crate::secrets::mask(self.steps[first].object())
+                    ),
                     format!("this reply keeps recurring; without faults, it {usually}"),
                 ],
             ));
@@ -133,9 +136,7 @@ impl<'a> Runs<'a> {
             usual.into_iter().filter(|(kind, count)| *count >= LOOP && !own.contains_key(kind));
         let gone = gone.filter_map(|(kind, _)| self.steps.iter().rposition(|it| it.kind == kind));
         // The others usually depend on the request that fetches a job or takes a lock.
-        let rank = |it: &usize| {
-            (!self.steps[*it].is_claim(), !self.steps[*it].is_work)
-        };
+        let rank = |it: &usize| (!self.steps[*it].is_claim(), !self.steps[*it].is_work);
         let Some(last) = gone.min_by_key(rank) else { return };
         let note = "the last request of this kind; without faults, they go on".to_owned();
         picks.push(Pick::step(Tier::Decisive, last).noted(note));

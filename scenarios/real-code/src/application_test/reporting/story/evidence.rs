@@ -47,7 +47,15 @@ pub(super) struct Pick<'a> {
 
 impl Pick<'_> {
     pub(super) fn step(tier: Tier, index: usize) -> Self {
-        Self { tier, index, note: None, missing: None, is_counted: false, is_new: false, connection: None }
+        Self {
+            tier,
+            index,
+            note: None,
+            missing: None,
+            is_counted: false,
+            is_new: false,
+            connection: None,
+        }
     }
 
     pub(super) fn counted(tier: Tier, index: usize) -> Self {
@@ -226,8 +234,7 @@ impl<'a> Runs<'a> {
             let last =
                 before.iter().filter(|it| !has_duplicate && !self.steps[**it].object().is_empty());
             picks.extend(last.take(FEW).map(|it| Pick::step(tier, *it)));
-            let is_acquired =
-                |it: &usize| is_grant(it) && self.steps[*it].is_claim();
+            let is_acquired = |it: &usize| is_grant(it) && self.steps[*it].is_claim();
             let next = (position..self.steps.len()).filter(is_own).find(is_acquired);
             picks
                 .extend(next.filter(|_| !has_duplicate).map(|it| Pick::step(Tier::Background, it)));
@@ -252,7 +259,8 @@ impl<'a> Runs<'a> {
             let is_reaction = |it: &Step| {
                 it.slot == self.steps[index].slot
                     && it.request.is_some()
-                    && (it.is_exchange() || it.operation.as_ref().is_some_and(|it| it.request.is_undecoded()))
+                    && (it.is_exchange()
+                        || it.operation.as_ref().is_some_and(|it| it.request.is_undecoded()))
             };
             picks.extend(
                 self.positions(index, is_reaction).next().map(|it| Pick::step(Tier::Context, it)),

@@ -124,10 +124,9 @@ impl<'a> Runs<'a> {
                 !object.is_empty() && request.contains(object)
             });
             picks.extend(related.into_iter().take(2).map(|it| Pick::step(Tier::Cause, it)));
-            let others = others.into_iter().filter(|it| {
-                !self.is_background(&self.steps[*it])
-                    && !self.steps[*it].is_commit()
-            });
+            let others = others
+                .into_iter()
+                .filter(|it| !self.is_background(&self.steps[*it]) && !self.steps[*it].is_commit());
             picks.extend(others.take(MAX_CAUSES).map(|it| Pick::step(Tier::Context, it)));
             // What follows a piece of work is its commit, its acknowledgement or the release of its lock.
             let next = self.neighbour(work, work + 1..self.steps.len());

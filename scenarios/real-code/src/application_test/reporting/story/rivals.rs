@@ -16,12 +16,20 @@ impl<'a> Runs<'a> {
 
     /// The steps of an operation's transaction, or else the step with its neighbour on its connection.
     fn side(&self, index: usize, own: &Operation, looks_back: bool) -> Vec<usize> {
-        let on_connection = |it: &usize| self.operation(*it).is_some_and(|it| it.route.connection == own.route.connection);
+        let on_connection = |it: &usize| {
+            self.operation(*it).is_some_and(|it| it.route.connection == own.route.connection)
+        };
         let mut all = Vec::from_iter((0..self.steps.len()).filter(on_connection));
         let place = all.partition_point(|it| *it < index);
         match own.transaction {
-            Some(_) => all.retain(|it| self.operation(*it).is_some_and(|it| it.transaction == own.transaction)),
-            None => all = Vec::from_iter(all.into_iter().skip(place.saturating_sub(looks_back.into())).take(2)),
+            Some(_) => all.retain(|it| {
+                self.operation(*it).is_some_and(|it| it.transaction == own.transaction)
+            }),
+            None => {
+                all = Vec::from_iter(
+                    all.into_iter().skip(place.saturating_sub(looks_back.into())).take(2),
+                )
+            }
         }
         all.sort_by_key(|it| it.abs_diff(index));
         all.truncate(MAX_REQUESTS);
@@ -30,32 +38,61 @@ impl<'a> Runs<'a> {
 
     /// Shows the request that a race holds back, and the rival that uses its data meanwhile. Returns false if there is none.
     pub(super) fn race(&self, fault: &Fault, picks: &mut Vec<Pick<'a>>) -> bool {
-        let is_held = |it: &Step| it.request.as_ref().is_some_and(|it| it.has_fault && it.sent.0 == fault.sent_ns);
-        let Some((held, own)) = self.positions(0, is_held).find_map(|it| Some((it, self.operation(it)?))) else { return false };
+        let is_held = |it: &Step| {
+            it.request.as_ref().is_some_and(|it| it.has_fault && it.sent.0 == fault.sent_ns)
+        };
+        let Some((held, own)) =
+            self.positions(0, is_held).find_map(|it| Some((it, self.operation(it)?)))
+        else {
+            return false;
+        };
         let mut ours = self.side(held, own, true);
         // A request to another service relies on what its worker has read elsewhere.
-        let is_read = |it: &usize| self.steps[*it].slot == self.steps[held].slot && self.operation(*it).is_some() && !self.steps[*it].is_write;
+        let is_read = |it: &usize| {
+            self.steps[*it].slot == self.steps[held].slot
+                && self.operation(*it).is_some()
+                && !self.steps[*it].is_write
+        };
         if !ours.iter().any(is_read) {
             ours.extend((0..held).rev().find(is_read));
         }
-        let meanwhile = (held + 1..self.steps.len()).take_while(|it| self.steps[*it].at < fault.end());
-        let rivals = meanwhile.filter_map(|it| Some((it, self.operation(it)?))).filter(|it| it.1.route.connection != own.route.connection);
+        let meanwhile =
+            (held + 1..self.steps.len()).take_while(|it| self.steps[*it].at < fault.end());
+        let rivals = meanwhile
+            .filter_map(|it| Some((it, self.operation(it)?)))
+            .filter(|it| it.1.route.connection != own.route.connection);
         let conflicts = rivals.flat_map(|(index, theirs)| {
             ours.iter().filter_map(move |it| {
                 let earlier = self.operation(*it)?;
                 let is_twin = theirs.repeats_read(earlier);
                 let shared = earlier.shared_with(theirs)?;
-                Some(((!is_twin, theirs.is_denied(), theirs.request.is_claim, std::cmp::Reverse(index)), theirs, shared))
+                Some((
+                    (
+                        !is_twin,
+                        theirs.is_denied(),
+                        theirs.request.is_claim,
+                        std::cmp::Reverse(index),
+                    ),
+                    theirs,
+                    shared,
+                ))
             })
         });
-        let Some(((.., std::cmp::Reverse(rival)), theirs, shared)) = conflicts.min_by_key(|it| it.0) else { return false };
+        let Some(((.., std::cmp::Reverse(rival)), theirs, shared)) =
+            conflicts.min_by_key(|it| it.0)
+        else {
+            return false;
+        };
         let notes = [
             "this request of connection A is held back".to_owned(),
             format!("meanwhile, connection B uses `{}`, on which A relies", mask(shared)),
         ];
         picks.extend(Pick::pair([held, rival], notes));
         for (side, label) in [(ours, 'A'), (self.side(rival, theirs, false), 'B')] {
-            picks.extend(side.into_iter().map(|it| Pick { connection: Some(label), ..Pick::step(Tier::Decisive, it) }));
+            picks.extend(
+                side.into_iter()
+                    .map(|it| Pick { connection: Some(label), ..Pick::step(Tier::Decisive, it) }),
+            );
         }
         true
     }
@@ -66,13 +103,22 @@ impl<'a> Runs<'a> {
         let (pair, notes) = match anomalies(operations, |it| history.focus.covers(it)).first() {
             Some(&Anomaly::TwoHolders(first, second)) => (
                 [first, second],
-                ["this holder goes on working after its session has ended", "the same lock is granted to a second worker"],
+                [
+                    "this holder goes on working after its session has ended",
+                    "the same lock is granted to a second worker",
+                ],
             ),
-            Some(&Anomaly::Leak(grant, release)) => ([grant, release], ["this lock is never released", "its release is refused"]),
+            Some(&Anomaly::Leak(grant, release)) => {
+                ([grant, release], ["this lock is never released", "its release is refused"])
+            }
             None => return,
         };
         let position = |index: usize| {
-            let is_same = |it: &Step| it.operation.as_ref().is_some_and(|it| (it.at, it.route) == (operations[index].at, operations[index].route));
+            let is_same = |it: &Step| {
+                it.operation.as_ref().is_some_and(|it| {
+                    (it.at, it.route) == (operations[index].at, operations[index].route)
+                })
+            };
             self.positions(0, is_same).next()
         };
         if let [Some(first), Some(second)] = pair.map(position) {

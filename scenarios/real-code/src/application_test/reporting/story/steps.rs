@@ -58,7 +58,20 @@ impl Step {
         let (kind, text) = (words::output_kind(text), text.to_owned());
         let (request, reply, operation, is_write, is_denied, is_work) = Default::default();
         let outcome = kind.clone();
-        Self { at, slot, role, text, request, reply, operation, kind, outcome, is_write, is_denied, is_work }
+        Self {
+            at,
+            slot,
+            role,
+            text,
+            request,
+            reply,
+            operation,
+            kind,
+            outcome,
+            is_write,
+            is_denied,
+            is_work,
+        }
     }
 
     pub(super) fn request(&self) -> &str {
@@ -113,9 +126,11 @@ impl Step {
 /// The operations of a run without a fault whose message that fault has destroyed, if it has.
 pub(super) fn lost(fault: &Fault, history: &History, earlier: &History) -> Option<Vec<Operation>> {
     // Most faults begin before a request is sent, which is therefore not lost.
-    let can_destroy = !matches!(fault.action, Action::Late(_)) && (!fault.is_request || fault.action == Action::Reset);
+    let can_destroy = !matches!(fault.action, Action::Late(_))
+        && (!fault.is_request || fault.action == Action::Reset);
     let is_met = |it: &&Operation| it.asked.iter().chain(&it.answered).any(|it| fault.meets(it));
-    (can_destroy && !history.messages().any(|it| fault.meets(it))).then(|| earlier.operations().iter().filter(is_met).cloned().collect())
+    (can_destroy && !history.messages().any(|it| fault.meets(it)))
+        .then(|| earlier.operations().iter().filter(is_met).cloned().collect())
 }
 
 fn is_same_write(a: &Operation, b: &Operation) -> bool {
@@ -139,38 +154,65 @@ impl Builder<'_> {
             let arrived = Some(message.arrived).filter(|_| !(is_lost && has_fault));
             Part { sent: message.sent, arrived, has_fault, text: texts.join("; ") }
         };
-        let mut step = Step::new(main.at, self.application.slot(main.route.worker), Role::Exchange(main.route.peer), "");
-        step.request = main.asked.as_ref().map(|it| part(it, all.iter().map(|it| &*it.texts[0]).collect()));
+        let mut step = Step::new(
+            main.at,
+            self.application.slot(main.route.worker),
+            Role::Exchange(main.route.peer),
+            "",
+        );
+        step.request =
+            main.asked.as_ref().map(|it| part(it, all.iter().map(|it| &*it.texts[0]).collect()));
         // The results of a transaction in Redis come with its end.
-        let is_queued = |it: &&Operation| it.is_uncommitted && all.iter().any(|it| it.request.is_commit);
-        let replies = all.iter().filter(|it| !is_queued(it) && it.answered.is_some()).map(|it| &*it.texts[1]);
-        let last = all.iter().rev().find_map(|it| it.answered.as_ref()).filter(|it| it.arrived <= self.until);
-        step.reply = last.filter(|_| step.request.as_ref().is_none_or(|it| it.arrived.is_some())).map(|it| part(it, replies.collect()));
+        let is_queued =
+            |it: &&Operation| it.is_uncommitted && all.iter().any(|it| it.request.is_commit);
+        let replies =
+            all.iter().filter(|it| !is_queued(it) && it.answered.is_some()).map(|it| &*it.texts[1]);
+        let last = all
+            .iter()
+            .rev()
+            .find_map(|it| it.answered.as_ref())
+            .filter(|it| it.arrived <= self.until);
+        step.reply = last
+            .filter(|_| step.request.as_ref().is_none_or(|it| it.arrived.is_some()))
+            .map(|it| part(it, replies.collect()));
         // A client that is told that a script is unknown loads it, and repeats its request.
-        let is_noise = all.iter().all(|it| it.effect == Effect::Chatter) && !main.request.is_commit || main.status == Some(Status::Failed) && main.request.verb == "EVAL";
+        let is_noise = all.iter().all(|it| it.effect == Effect::Chatter) && !main.request.is_commit
+            || main.status == Some(Status::Failed) && main.request.verb == "EVAL";
         if !is_noise && !main.request.is_undecoded() {
             step.is_write = main.asked.is_some() && main.request.effect == Effect::Change;
             step.is_denied = step.reply.is_some() && main.is_denied();
             step.is_work = all.iter().any(|it| self.focus.covers(it));
             step.kind = self.vocabulary.step(main).name;
-            step.outcome = format!("{} {:?}", step.kind, main.status.filter(|_| step.reply.is_some()));
+            step.outcome =
+                format!("{} {:?}", step.kind, main.status.filter(|_| step.reply.is_some()));
         }
         Some(Step { operation: Some(main.clone()), ..step })
     }
 }
 
 /// The steps of a run up to a time, in the order in which they begin. `lost` has the operations that its faults have cut off.
-pub(super) fn of(application: &Application, focus: &Focus, (history, until): (&History, Time), (faults, lost): (&[Fault], &[Operation])) -> Vec<Step> {
+pub(super) fn of(
+    application: &Application,
+    focus: &Focus,
+    (history, until): (&History, Time),
+    (faults, lost): (&[Fault], &[Operation]),
+) -> Vec<Step> {
     let builder = Builder { application, focus, vocabulary: Vocabulary::default(), faults, until };
-    let is_replaced = |own: &Operation| lost.iter().any(|it| (it.at, it.route) == (own.at, own.route));
-    let writes = history.operations().chunk_by(is_same_write).filter(|it| it[0].at <= until && !is_replaced(&it[0]));
+    let is_replaced =
+        |own: &Operation| lost.iter().any(|it| (it.at, it.route) == (own.at, own.route));
+    let writes = history
+        .operations()
+        .chunk_by(is_same_write)
+        .filter(|it| it[0].at <= until && !is_replaced(&it[0]));
     let mut steps = Vec::from_iter(writes.filter_map(|it| builder.exchange(it, false)));
     steps.extend(lost.chunk_by(is_same_write).filter_map(|it| builder.exchange(it, true)));
     for (at, entry) in history.log.iter().take_while(|it| it.0 <= until) {
         steps.extend(match entry {
             Entry::Fault(slot, text) => Some(Step::new(*at, *slot, Role::Fault, text)),
             Entry::Event(slot, text) => Some(Step::new(*at, *slot, Role::Event, text)),
-            Entry::Output(worker, line) => Some(Step::new(*at, application.slot(*worker), Role::Output, line)),
+            Entry::Output(worker, line) => {
+                Some(Step::new(*at, application.slot(*worker), Role::Output, line))
+            }
             Entry::Message(_) => None,
         });
     }
@@ -180,14 +222,19 @@ pub(super) fn of(application: &Application, focus: &Focus, (history, until): (&H
 
 /// Adds to the line of a fault the request that it has met.
 pub(super) fn name_request(steps: &mut [Step], fault: &Fault, message: Option<&Message>) {
-    let is_answer = |it: &&Step| it.reply.as_ref().is_some_and(|it| it.has_fault && it.sent.0 == fault.sent_ns);
+    let is_answer =
+        |it: &&Step| it.reply.as_ref().is_some_and(|it| it.has_fault && it.sent.0 == fault.sent_ns);
     let answered = steps.iter().find(is_answer).map(|it| words::shorten(it.request(), 70, &[]));
-    let is_own = |it: &&mut Step| it.role == Role::Fault && (fault.start()..=fault.start() + TOGETHER).contains(&it.at);
+    let is_own = |it: &&mut Step| {
+        it.role == Role::Fault && (fault.start()..=fault.start() + TOGETHER).contains(&it.at)
+    };
     let Some(line) = steps.iter_mut().find(is_own) else { return };
     match (fault.action, answered.filter(|it| !it.is_empty())) {
         (Action::Late(_) | Action::Deploy(_), _) => {}
         _ if fault.after_clock_reads > 0 => {}
-        _ if fault.is_request => line.text.extend(message.map(|it| format!(": {}", words::shorten(&it.text, 70, &[])))),
+        _ if fault.is_request => {
+            line.text.extend(message.map(|it| format!(": {}", words::shorten(&it.text, 70, &[]))))
+        }
         (Action::Delay(_), Some(request)) => line.text += &format!(": the reply to {request}"),
         _ => {}
     }

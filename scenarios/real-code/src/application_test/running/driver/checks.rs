@@ -6,12 +6,12 @@
 use super::watch::Watch;
 use super::{Driver, Entry};
 use crate::RealError;
-use crate::application_test::description::ticks::duration;
-use crate::application_test::running::{Case, Fault};
+use crate::application_test::checking::outcome::Verdict;
 use crate::application_test::description::config::PROGRESS;
 use crate::application_test::description::invariant::Invariant;
+use crate::application_test::description::ticks::duration;
 use crate::application_test::observation::Operation;
-use crate::application_test::checking::outcome::Verdict;
+use crate::application_test::running::{Case, Fault};
 use crate::campaign::fault::seconds;
 use locklab_protocols::time::Time;
 use std::collections::BTreeSet;
@@ -89,11 +89,7 @@ impl Driver<'_> {
         if let Mode::Learn(_) = mode { self.learn_focus() } else { Ok(()) }
     }
 
-    fn run_and_check(
-        &mut self,
-        watch: &mut Watch<'_>,
-        mode: Mode<'_>,
-    ) -> Result<(), RealError> {
+    fn run_and_check(&mut self, watch: &mut Watch<'_>, mode: Mode<'_>) -> Result<(), RealError> {
         let start = self.now();
         self.advance_with_checks(watch, self.end_of_faults())?;
         self.history.fault_steps = self.machines.control().steps() - self.steps_before_faults;
@@ -135,14 +131,19 @@ impl Driver<'_> {
 
     /// Records the checks of data that fail twice in a row. That is no violation yet.
     fn check_early(&mut self, watch: &mut Watch<'_>) -> Result<(), RealError> {
-        let mut failing = Vec::from_iter(self.application.file.invariants.iter().filter(|it| it.may_forgive()));
+        let mut failing =
+            Vec::from_iter(self.application.file.invariants.iter().filter(|it| it.may_forgive()));
         for _ in 0..2 {
             self.advance_with_checks(watch, self.now() + EARLY_INTERVAL)?;
             for invariant in std::mem::take(&mut failing) {
-                failing.extend(matches!(self.check(invariant)?, Verdict::Violated(_)).then_some(invariant));
+                failing.extend(
+                    matches!(self.check(invariant)?, Verdict::Violated(_)).then_some(invariant),
+                );
             }
         }
-        self.history.forgiven.extend(failing.into_iter().map(|it| (it.name.clone(), EARLY_INTERVAL)));
+        self.history
+            .forgiven
+            .extend(failing.into_iter().map(|it| (it.name.clone(), EARLY_INTERVAL)));
         Ok(())
     }
 
@@ -168,7 +169,8 @@ impl Driver<'_> {
         let mut open = Vec::from_iter(open.map(|it| (it, self.now(), Verdict::Unreached)));
         let start = self.now();
         let is_settled = |invariant: &Invariant, verdict: &Verdict| {
-            *verdict == Verdict::Held || invariant.must_always_hold() && matches!(verdict, Verdict::Violated(_))
+            *verdict == Verdict::Held
+                || invariant.must_always_hold() && matches!(verdict, Verdict::Violated(_))
         };
         let mut previous = Duration::ZERO;
         for time in times {
@@ -181,7 +183,9 @@ impl Driver<'_> {
                 if matches!(verdict, Verdict::Violated(_)) && new == Verdict::Held {
                     self.history.has_flickered |= *time == RETRY_DELAY;
                     let is_long = invariant.may_forgive() && !previous.is_zero();
-                    self.history.forgiven.extend(is_long.then(|| (invariant.name.clone(), previous)));
+                    self.history
+                        .forgiven
+                        .extend(is_long.then(|| (invariant.name.clone(), previous)));
                 }
                 if std::mem::discriminant(&new) != std::mem::discriminant(verdict) {
                     (*at, *verdict) = (self.now(), new);

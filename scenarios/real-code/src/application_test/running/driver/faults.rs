@@ -155,7 +155,10 @@ impl Driver<'_> {
         let Some(endpoint) = self.application.endpoint_at(slot) else { return };
         let from = self.machines.wall_time() + from.since(self.now());
         let request = format!("GET {ENDPOINT_FAILURE_PATH}{} HTTP/1.0\r\n\r\n", from.as_nanos());
-        let (operator, address) = (NodeId(self.operator()), SocketAddrV4::new(NodeId(slot).address(), endpoint.port.get()));
+        let (operator, address) = (
+            NodeId(self.operator()),
+            SocketAddrV4::new(NodeId(slot).address(), endpoint.port.get()),
+        );
         self.machines.world().request_to(operator, address, request.as_bytes());
     }
 

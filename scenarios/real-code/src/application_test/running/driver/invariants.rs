@@ -3,12 +3,12 @@
 use super::Driver;
 use super::starts::Start;
 use crate::RealError;
-use crate::application_test::description::application::SHARED_DIRECTORY;
 use crate::application_test::checking::assertions::AssertionFiles;
+use crate::application_test::checking::outcome::{Outcome, Verdict, last_lines};
+use crate::application_test::description::application::SHARED_DIRECTORY;
 use crate::application_test::description::config::Words;
 use crate::application_test::description::context::Context;
 use crate::application_test::description::invariant::{Invariant, Test, Url, sql_command};
-use crate::application_test::checking::outcome::{Outcome, Verdict, last_lines};
 use crate::application_test::description::requests::{AtLeastOnce, Expected, Requests};
 use locklab_virtual_time::{ExitStatus, NodeId};
 use std::collections::BTreeMap;
@@ -74,7 +74,9 @@ impl Driver<'_> {
             match self.complaint(worker, url)? {
                 None if answers + 1 == needed => return Ok(Ok(None)),
                 None => answers += 1,
-                Some(own) if needed > 1 => why = format!("{own} on {}", self.application.workers[worker].0),
+                Some(own) if needed > 1 => {
+                    why = format!("{own} on {}", self.application.workers[worker].0)
+                }
                 Some(own) => why = own,
             }
         }

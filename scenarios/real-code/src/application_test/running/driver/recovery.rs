@@ -2,10 +2,10 @@
 
 use super::Driver;
 use crate::RealError;
+use crate::application_test::checking::outcome::Verdict;
+use crate::application_test::description::config::RECOVERY;
 use crate::application_test::description::ticks::duration;
 use crate::application_test::running::Fault;
-use crate::application_test::description::config::RECOVERY;
-use crate::application_test::checking::outcome::Verdict;
 use locklab_protocols::time::Time;
 use std::time::Duration;
 

@@ -32,11 +32,7 @@ const MIN_WATCH: Duration = Duration::from_secs(8);
 const BEFORE_JUMPS: Duration = Duration::from_secs(5);
 
 impl Driver<'_> {
-    pub(super) fn survey(
-        &mut self,
-        watch: &mut Watch<'_>,
-        end: Time,
-    ) -> Result<(), RealError> {
+    pub(super) fn survey(&mut self, watch: &mut Watch<'_>, end: Time) -> Result<(), RealError> {
         let (steps, entries) = (self.machines.control().steps(), self.history.log.len());
         let least = self.end_of_faults() + self.application.file.duration.unwrap_or_default();
         while self.now() < end.max(least) && !self.are_workers_done() {

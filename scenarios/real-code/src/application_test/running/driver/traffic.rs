@@ -14,11 +14,26 @@ impl Driver<'_> {
         let role = application.workers.get(worker).map(|it| it.1);
         let (service, party) = self.party(peer);
         let is_reliable = role.is_none_or(|it| application.file.workers[it].reliable);
-        let route = Route { connection, worker, role: role.unwrap_or_default(), is_reliable, peer, service, party };
-        let stamp = Stamp { sent, arrived: self.now(), wall_time: self.machines.wall_time(), ..Stamp::default() };
+        let route = Route {
+            connection,
+            worker,
+            role: role.unwrap_or_default(),
+            is_reliable,
+            peer,
+            service,
+            party,
+        };
+        let stamp = Stamp {
+            sent,
+            arrived: self.now(),
+            wall_time: self.machines.wall_time(),
+            ..Stamp::default()
+        };
         match role {
             None => self.check_message(route, delivery, stamp),
-            Some(_) if client != peer && peer < self.operator() => self.worker_message(route, delivery, stamp),
+            Some(_) if client != peer && peer < self.operator() => {
+                self.worker_message(route, delivery, stamp)
+            }
             Some(_) => {}
         }
     }
@@ -27,16 +42,24 @@ impl Driver<'_> {
     pub(super) fn party(&self, slot: usize) -> (usize, Party) {
         let (application, workers) = (self.application, &self.application.workers);
         match slot.checked_sub(application.slot(0)) {
-            None if application.is_fallible_server(slot) => (application.service_of(slot).start, Party::Server),
+            None if application.is_fallible_server(slot) => {
+                (application.service_of(slot).start, Party::Server)
+            }
             None => (slot, Party::Endpoint),
             Some(worker) => {
-                let first = workers.get(worker).and_then(|own| workers.iter().position(|it| it.1 == own.1));
+                let first =
+                    workers.get(worker).and_then(|own| workers.iter().position(|it| it.1 == own.1));
                 (application.slot(first.unwrap_or(worker)), Party::Worker)
             }
         }
     }
 
-    fn check_message(&mut self, route: Route, Delivery { to_server, bytes, .. }: &Delivery, stamp: Stamp) {
+    fn check_message(
+        &mut self,
+        route: Route,
+        Delivery { to_server, bytes, .. }: &Delivery,
+        stamp: Stamp,
+    ) {
         let is_healthy = self.are_servers_running();
         // The servers' own health checks run on the same machine, but not for long.
         let Some((_, outcome)) = &mut self.command else { return };
@@ -49,19 +72,28 @@ impl Driver<'_> {
         let refusal = refusal(bytes);
         *outcome.answers.entry(route.peer).or_insert(true) &= refusal.is_none();
         if let Some(why) = refusal.filter(|_| is_healthy) {
-            outcome.refusal = Some(format!("{} answers: {why}", self.application.node_name(route.peer)));
+            outcome.refusal =
+                Some(format!("{} answers: {why}", self.application.node_name(route.peer)));
         }
     }
 
     fn worker_message(&mut self, route: Route, delivery: &Delivery, stamp: Stamp) {
         let (worker, world) = (route.worker, self.machines.world());
         let clock_reads = world.wall_clock_reads(NodeId(self.application.slot(worker)));
-        let stamp = Stamp { clock_reads, engine_steps: world.steps(), starts: self.history.workers[worker].starts, ..stamp };
-        let (message, touched) = self.history.recorder.record(route, delivery.to_server, &delivery.bytes, stamp);
+        let stamp = Stamp {
+            clock_reads,
+            engine_steps: world.steps(),
+            starts: self.history.workers[worker].starts,
+            ..stamp
+        };
+        let (message, touched) =
+            self.history.recorder.record(route, delivery.to_server, &delivery.bytes, stamp);
         let operations = || touched.iter().map(|index| &self.history.recorder.operations()[*index]);
         let effect = operations().map(|it| it.effect).min().unwrap_or(Effect::Chatter);
         self.has_unchecked_write = self.has_unchecked_write
-            || operations().any(|it| it.conclusion().is_some() && !it.is_uncommitted && self.history.focus.covers(it));
+            || operations().any(|it| {
+                it.conclusion().is_some() && !it.is_uncommitted && self.history.focus.covers(it)
+            });
         if message.is_request && effect != Effect::Chatter {
             self.history.workers[worker].processes.iter_mut().for_each(|it| it.has_begun = true);
         }

@@ -38,8 +38,10 @@ impl<'a> Watch<'a> {
             let every = invariant.every?;
             Some(Periodic { invariant, every, due: from? + every, count: 0 })
         };
-        let always = invariants.iter().filter(|it| it.must_always_hold() && from.is_some()).collect();
-        let (periodic, from) = (invariants.iter().filter_map(periodic).collect(), from.unwrap_or_default());
+        let always =
+            invariants.iter().filter(|it| it.must_always_hold() && from.is_some()).collect();
+        let (periodic, from) =
+            (invariants.iter().filter_map(periodic).collect(), from.unwrap_or_default());
         Self { periodic, always, from, boundaries: 0, checks: 0, writes: 0 }
     }
 }
@@ -53,7 +55,11 @@ impl Driver<'_> {
         self.case.faults.iter().flat_map(|it| [it.start(), it.end()])
     }
 
-    pub(super) fn advance_with_checks(&mut self, watch: &mut Watch<'_>, end: Time) -> Result<(), RealError> {
+    pub(super) fn advance_with_checks(
+        &mut self,
+        watch: &mut Watch<'_>,
+        end: Time,
+    ) -> Result<(), RealError> {
         loop {
             let change = self.fault_boundaries().filter(|at| *at > self.now()).min();
             let earliest = (0..watch.periodic.len()).min_by_key(|it| watch.periodic[*it].due);
@@ -73,7 +79,10 @@ impl Driver<'_> {
 
     fn advance_watching(&mut self, watch: &mut Watch<'_>, end: Time) -> Result<(), RealError> {
         while self.now() < end {
-            if watch.always.is_empty() || !std::mem::take(&mut self.has_unchecked_write) || self.now() < watch.from {
+            if watch.always.is_empty()
+                || !std::mem::take(&mut self.has_unchecked_write)
+                || self.now() < watch.from
+            {
                 self.tick(end)?;
                 continue;
             }

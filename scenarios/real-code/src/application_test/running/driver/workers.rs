@@ -101,7 +101,8 @@ impl Driver<'_> {
 
     /// Whether a worker has failed since this time, and will not start again.
     pub(super) fn has_failed_for_good(&self, index: usize, since: Time) -> bool {
-        self.history.workers[index].failed.last().is_some_and(|(_, ended)| *ended >= since) && self.has_ended(index)
+        self.history.workers[index].failed.last().is_some_and(|(_, ended)| *ended >= since)
+            && self.has_ended(index)
     }
 
     /// Whether a worker has exited, and will not start again.

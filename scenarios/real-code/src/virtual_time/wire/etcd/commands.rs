@@ -36,8 +36,14 @@ fn key(request: &[u8], may_be_range: bool) -> Option<String> {
 
 fn new(method: &str) -> Command {
     let effect = match method {
-        "KV/Range" | "Watch/Watch" | "Lease/LeaseTimeToLive" | "Election/Leader" | "Election/Observe" => Effect::Read,
-        _ if ["Auth/", "Cluster/", "Maintenance/"].iter().any(|it| method.starts_with(it)) => Effect::Chatter,
+        "KV/Range"
+        | "Watch/Watch"
+        | "Lease/LeaseTimeToLive"
+        | "Election/Leader"
+        | "Election/Observe" => Effect::Read,
+        _ if ["Auth/", "Cluster/", "Maintenance/"].iter().any(|it| method.starts_with(it)) => {
+            Effect::Chatter
+        }
         _ => Effect::Change,
     };
     let is_claim = ["KV/Txn", "Lock/Lock", "Election/Campaign"].contains(&method);
@@ -48,14 +54,18 @@ pub(in super::super) fn command(method: &str, request: &[u8]) -> Command {
     let mut command = new(method);
     match method {
         "KV/Range" | "KV/DeleteRange" => command.resources.extend(key(request, true)),
-        "KV/Put" | "Lock/Lock" | "Lock/Unlock" | "Election/Campaign" => command.resources.extend(key(request, false)),
+        "KV/Put" | "Lock/Lock" | "Lock/Unlock" | "Election/Campaign" => {
+            command.resources.extend(key(request, false))
+        }
         "Lease/LeaseGrant" => command.lease = integer(request, 1).map(Duration::from_secs),
         "KV/Txn" => {
             command.effect = Effect::Read;
             for (kind, inner) in nested(request, 2).chain(nested(request, 3)).flat_map(fields) {
                 // The kinds are a range, a put, a deletion and a transaction.
                 command.effect = if kind == 1 { command.effect } else { Effect::Change };
-                command.resources.extend(inner.err().filter(|_| kind < 4).and_then(|it| key(it, kind != 2)));
+                command
+                    .resources
+                    .extend(inner.err().filter(|_| kind < 4).and_then(|it| key(it, kind != 2)));
             }
         }
         _ => {}
@@ -73,7 +83,9 @@ pub(in super::super) fn status(method: &str, reply: &[u8]) -> Status {
 
 /// Converts a request to the JSON gateway, and leaves anything else as it is.
 pub(in super::super) fn from_gateway(frame: Frame) -> Frame {
-    let Frame::Request { channel, call: Call::Http { target, body, .. } } = &frame else { return frame };
+    let Frame::Request { channel, call: Call::Http { target, body, .. } } = &frame else {
+        return frame;
+    };
     let path = target.strip_prefix("/v3").and_then(|it| it.split_once('/'));
     let method = match path.map_or("", |(_version, path)| path) {
         "kv/range" => "KV/Range",

@@ -1,0 +1,69 @@
+//! Violations that need no crash, and those that a lenient check would forgive.
+
+use super::planning::on_redis;
+use super::projects::is_installed;
+use super::{NO_RETRY, Project, WORK};
+
+#[test]
+fn an_overdraft_that_a_deposit_covers_violates_only_an_invariant_that_must_always_hold() {
+    if !is_installed("redis") {
+        return;
+    }
+    let test = |withdraw: &str, always: &str, code, phrases: &[&str]| {
+        let keys = "setup = 'redis-cli -h redis set balance 100'\nduration = '1s'\nfaults.pause = '1s'\nWORKER count = 2";
+        let script = format!("sleep ${{HOSTNAME#*-}}; {withdraw}; sleep 9; r incrby balance 100");
+        let project = on_redis(keys, &script, "[ $(r get balance) -ge 0 ]");
+        project.write("shop/app.toml", &format!("{}\n{always}", project.read("shop/app.toml")));
+        project.expect("test shop --jobs 1 --first --faults delay --runs 12", code, phrases);
+    };
+    let racy = "[ $(r get balance) -lt 100 ] || r decrby balance 100";
+    test(racy, "", 0, &["a failure was forgiven", "`always = true`"]);
+    test(
+        racy,
+        "always = true",
+        1,
+        &["after a race in which one request is 1.0", "A -> redis decrby balance 100"],
+    );
+    test(
+        "r eval \"if 0 + redis.call('get', KEYS[1]) > 99 then redis.call('decrby', KEYS[1], 100) end\" 1 balance",
+        "always = true",
+        0,
+        &[],
+    );
+}
+
+#[test]
+fn an_ignored_error_of_an_endpoint_is_found_unless_it_is_excluded() {
+    let test = |work: &str, faults: &str, code, phrases: &[&str]| {
+        let rule = "at_least_once = { endpoint = 'payments', key = 'path', for = ['/charge'] }";
+        let edits = [(WORK, work), (r#"command = ["bash", "once.sh"]"#, rule), ("\n", faults)];
+        Project::new(&edits).test("--first", code, phrases);
+    };
+    test(WORK, "\n", 1, &["after a reply with HTTP 503"]);
+    test("'bash http.sh POST /charge | grep -q 200'", "\n", 0, &[]);
+    ["faults.error = false\n", "faults.payments.reset = false\n"]
+        .into_iter()
+        .for_each(|faults| test(WORK, faults, 0, &[]));
+}
+
+#[test]
+fn a_healthy_copy_does_not_hide_a_stuck_one_and_a_standby_is_not_stuck() {
+    let serve = r#"exec perl -MIO::Socket::INET -e '$s = IO::Socket::INET->new(LocalPort => 80, Listen => 9, ReuseAddr => 1);
+        while ($c = $s->accept) { <$c>; <$c>; <$c>; print $c "HTTP/1.0 200 OK\r\n\r\n"; close $c }'"#;
+    let test = |start: &str, code, phrases: &[&str]| {
+        let project = Project::new(&[
+            (WORK, "'bash web.sh'\ncount = 2"),
+            (r#"command = ["bash", "once.sh"]"#, "url = 'http://worker/'"),
+        ]);
+        project.write("shop/web.sh", &format!("{start}; bash http.sh POST /start; {serve}"));
+        project.expect("test shop --jobs 1 --first --faults crash --runs 4", code, phrases);
+    };
+    test("mkdir $SHARED_DIR/$HOSTNAME || sleep 1d", 1, &["does not answer on worker-"]);
+    test("exec 9> $SHARED_DIR/leader; flock 9", 0, &[]);
+}
+
+#[test]
+fn always_is_refused_for_what_no_fault_could_leave_intact() {
+    let url = (r#"command = ["bash", "once.sh"]"#, "url = 'http://worker/'\nalways = true");
+    Project::new(&[NO_RETRY, url]).test("", 2, &["remove `always`"]);
+}
