@@ -13,6 +13,9 @@ use std::time::Duration;
 /// The statements that a connection has named with `PREPARE`.
 pub(super) type Prepared = BTreeMap<String, Vec<Term>>;
 
+/// The resource that stands for all advisory and named locks.
+const LOCK: &str = "(lock)";
+
 /// The built-in functions that clients call alone, and that change no data. So do those of PostgreSQL's `pg_` prefix.
 #[rustfmt::skip]
 const HARMLESS: [&str; 22] = [
@@ -273,21 +276,24 @@ fn calls(terms: &[Term], request: &mut Request) {
         let before = if is_extract { K::NoKeyword } else { keyword(terms, at.wrapping_sub(1)) };
         let is_lock =
             function.contains("advisory") || ["get_lock", "release_lock"].contains(&function);
-        let resource = if is_lock && end == at + 1 {
+        let resource = if is_lock && function.contains("xact") {
+            // Like a lock on rows, it leaves nothing behind.
+            request.is_claim = true;
+            request.accesses.push(Access { name: LOCK.to_owned(), is_write: false });
+            continue;
+        } else if is_lock && end == at + 1 {
             // The second argument of `GET_LOCK` is a timeout.
             let arguments = values(&terms[end..]).take(if function == "get_lock" { 1 } else { 2 });
             let lock = Vec::from_iter(arguments.cloned()).join(" ");
             let is_release = function.contains("unlock") || function == "release_lock";
-            let is_exclusive = !function.contains("xact")
-                && !function.ends_with("shared")
-                && !function.ends_with("all");
+            let is_exclusive = !function.ends_with("shared") && !function.ends_with("all");
             let used = if is_release { SessionLock::Release } else { SessionLock::Acquire };
             request.lock = is_exclusive.then(|| used(lock));
             request.is_claim |= !is_release;
             if request.effect == Effect::Read {
                 request.empty_reply = EmptyReply::Unchanged;
             }
-            "(lock)"
+            LOCK
         } else if function == "pg_notify"
             || (matches!(before, K::FROM | K::CALL) || before == K::SELECT && !has_tables)
                 && !matches!(keyword(terms, end - 1), K::LATERAL | K::CAST | K::NOT | K::DISTINCT)

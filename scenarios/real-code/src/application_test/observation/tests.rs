@@ -43,6 +43,7 @@ fn the_effect_of_a_statement_follows_from_its_text_and_its_reply() {
         ("SELECT now(), pg_backend_pid()", "SELECT 1", Effect::Read, ""),
         ("SELECT pg_try_advisory_lock(1)", "SELECT 1=t", Effect::Change, "(lock)"),
         ("SELECT pg_try_advisory_lock(1)", "SELECT 1=f", Effect::Read, ""),
+        ("SELECT pg_try_advisory_xact_lock(1)", "SELECT 1=t", Effect::Read, ""),
         ("DO $$ BEGIN DELETE FROM a; END $$", "DO", Effect::Change, "a"),
         ("SELECT 1", "SELECT 1", Effect::Chatter, ""),
         ("SET search_path = app", "SET", Effect::Chatter, ""),

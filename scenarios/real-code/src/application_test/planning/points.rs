@@ -106,7 +106,9 @@ impl<'a> Trace<'a> {
             // The values of a call are its payload, but a heartbeat in a server has the time.
             let is_alike = |a: &Operation, b: &Operation| {
                 a.writes().eq(b.writes())
-                    && (a.route.party == Party::Server || a.request.values == b.request.values)
+                    && (a.route.party == Party::Server
+                        || a.request.is_undecoded()
+                        || a.request.values == b.request.values)
             };
             let is_steady = |own: &Vec<&Operation>| own.iter().all(|it| is_alike(it, own[0]));
             let keeps_beating = |own: &Vec<&Operation>| match own[..] {
@@ -139,6 +141,7 @@ impl<'a> Trace<'a> {
         let (phases, mut points) = (self.phases(), Points::default());
         // The last read of each connection and of each worker, and the last change of each worker.
         let (mut on_connection, mut of_worker) = (BTreeMap::new(), BTreeMap::new());
+        let mut opaque = BTreeSet::new();
         let mut changes = BTreeMap::<_, (&Operation, &Step, usize)>::new();
         let is_target = |it: &Operation| {
             !it.route.is_reliable && it.conclusion().is_some_and(|it| it.sent > after)
@@ -148,11 +151,21 @@ impl<'a> Trace<'a> {
         {
             let (route, phase) = (operation.route, phases[step]);
             if !operation.is_visible() {
+                if route.party != Party::Server {
+                    continue;
+                }
                 if phase == Phase::StartUp {
                     points.reads.push(Point { key: Key::of(step), operation, phase });
                 }
                 on_connection.insert(route.connection, (operation, step));
                 of_worker.insert(route.worker, (operation, step));
+                continue;
+            }
+            // Nothing tells the kinds of undecoded heartbeat apart, so each route has one.
+            if phase == Phase::Heartbeat
+                && operation.request.is_undecoded()
+                && !opaque.insert((route.role, route.service))
+            {
                 continue;
             }
             let mut occurrence = 0;
