@@ -22,6 +22,7 @@ struct State {
 }
 
 impl State {
+    #[expect(clippy::disallowed_methods, reason = "an endpoint runs in virtual time")]
     fn take_failure(&mut self) -> bool {
         let now = || SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos();
         self.failures.extract_if(.., |from| *from <= now()).next().is_some()

@@ -75,13 +75,17 @@ impl Request {
 
     /// `now` is the time since 1970, with which deadlines are compared.
     pub(super) fn of(call: Call, now: Duration, prepared: &mut sql::Prepared) -> Self {
-        let request = match call {
+        let mut request = match call {
             Call::Sql(dialect, statements) => sql::request(dialect, &statements, now, prepared),
             Call::Redis(words, script) => redis::request(&words, script.as_deref(), now),
             Call::Http { method, target, body } => fields::http(&method, &target, &body, now),
             Call::Command(command) => fields::command(command, now),
             Call::Opaque(values) => Self { values, ..Self::new(UNDECODED, Effect::Change) },
         };
+        // A step shows only parts of a name, in which a secret could no longer be recognised.
+        for access in &mut request.accesses {
+            access.name = crate::secrets::mask(&access.name).into_owned();
+        }
         let digest = request
             .program
             .bytes()

@@ -171,7 +171,9 @@ pub(super) fn all_faults(application: &Application, survey: &Survey) -> Vec<Faul
 }
 
 /// It is equal for faults that do the same, as at two requests of one write.
-pub(super) fn place(fault: &Fault) -> (u64, usize, usize, Action, u64) {
+pub(super) type Place = (u64, usize, usize, Action, u64);
+
+pub(super) fn place(fault: &Fault) -> Place {
     (fault.sent_ns, fault.worker, fault.peer, fault.action, fault.after_clock_reads)
 }
 

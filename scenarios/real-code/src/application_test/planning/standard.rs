@@ -1,6 +1,6 @@
 //! The standard cases with one fault, at the points of the survey.
 
-use super::faults::{all_faults, is_distinct, place};
+use super::faults::{Place, all_faults, is_distinct, place};
 use super::points::{Phase, Point, one_per_transaction, transaction_ends};
 use super::survey::Survey;
 use super::tier::{Planned, Tier};
@@ -11,6 +11,7 @@ use crate::application_test::running::{Case, Fault, QUICK_RESTART, Site};
 use crate::campaign::fault::{Action, Server};
 use crate::campaign::tally::step_claim;
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 /// The standard cases of the start-up may take this many of the engine's steps, but are never fewer than this.
 const START_UP_STEPS: u64 = 600_000;
@@ -35,7 +36,8 @@ struct Planner<'a> {
     survey: &'a Survey,
     cases: Vec<Planned>,
     deferred: Vec<Case>,
-    seen: BTreeSet<(std::time::Duration, (u64, usize, usize, Action, u64))>,
+    /// The faults so far, each with the warm-up of its case.
+    seen: BTreeSet<(Duration, Place)>,
     /// The position of the next fault at a step.
     position: usize,
 }

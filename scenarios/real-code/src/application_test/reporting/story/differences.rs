@@ -107,10 +107,7 @@ impl<'a> Runs<'a> {
             picks.extend(Pick::pair(
                 [change, first],
                 [
-                    format!(
-                        "the last successful write to `{}`",
-                        crate::secrets::mask(self.steps[first].object())
-                    ),
+                    format!("the last successful write to `{}`", self.steps[first].object()),
                     format!("this reply keeps recurring; without faults, it {usually}"),
                 ],
             ));

@@ -4,7 +4,6 @@ use super::evidence::{Pick, Runs, Tier};
 use super::steps::Step;
 use crate::application_test::observation::{Anomaly, Operation, anomalies};
 use crate::application_test::running::{Fault, History};
-use crate::secrets::mask;
 
 /// How many requests of each side of a race are shown.
 const MAX_REQUESTS: usize = 7;
@@ -85,7 +84,7 @@ impl<'a> Runs<'a> {
         };
         let notes = [
             "this request of connection A is held back".to_owned(),
-            format!("meanwhile, connection B uses `{}`, on which A relies", mask(shared)),
+            format!("meanwhile, connection B uses `{shared}`, on which A relies"),
         ];
         picks.extend(Pick::pair([held, rival], notes));
         for (side, label) in [(ours, 'A'), (self.side(rival, theirs, false), 'B')] {
