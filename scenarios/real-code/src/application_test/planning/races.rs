@@ -7,7 +7,7 @@ use super::faults::Target;
 use super::points::{Phase, Trace};
 use super::survey::Survey;
 use crate::application_test::description::application::Application;
-use crate::application_test::description::ticks::{MAX_SIZE, ticks};
+use crate::application_test::description::ticks::ticks;
 use crate::application_test::observation::{Effect, Operation, Party, Step};
 use crate::application_test::running::{Fault, LATE_LEAD, Site};
 use crate::campaign::fault::Action;
@@ -253,12 +253,25 @@ pub(super) fn find(trace: &Trace<'_>, after: Time) -> Vec<Race> {
     races
 }
 
+/// Half of what is left of the last lease that a request's worker has taken. The job needs the other half.
+pub(super) fn longest_wait(operations: &[Operation], held: usize) -> Duration {
+    let own = &operations[held];
+    let is_grant = |it: &&Operation| {
+        it.route.worker == own.route.worker
+            && it.route.party == Party::Server
+            && it.effect == Effect::Change
+    };
+    let mut grants = operations[..held].iter().rev().filter(is_grant);
+    let expiry = grants.find_map(|it| Some(it.at + *it.request.leases.iter().min()?));
+    expiry.filter(|it| *it > own.at).map_or(MAX_WAIT, |it| MAX_WAIT.min(it.since(own.at) / 2))
+}
+
 impl Race {
-    /// The delay that brings it about. One that would outlast a lease is left to the pauses.
-    fn fault(self, application: &Application, survey: &Survey, trace: &Trace<'_>) -> Option<Fault> {
+    /// The delay that brings it about. One that may let a lease expire is left to the pauses.
+    fn fault(self, application: &Application, trace: &Trace<'_>) -> Option<Fault> {
         let target =
             Target::new(trace.operations[self.held].asked.as_ref()?, &trace.steps[self.held]);
-        let size = ticks(self.wait * 2).min(survey.lease.map_or(MAX_SIZE, |lease| lease - 1));
+        let size = ticks((self.wait * 2).min(longest_wait(trace.operations, self.held) + MARGIN));
         let fault = target
             .fault(application, Action::Delay(size))
             .filter(|it| it.action.size() >= ticks(self.wait))?;
@@ -267,13 +280,8 @@ impl Race {
     }
 }
 
-pub(super) fn faults(
-    application: &Application,
-    survey: &Survey,
-    trace: &Trace<'_>,
-    after: Time,
-) -> Vec<Fault> {
-    find(trace, after).into_iter().filter_map(|it| it.fault(application, survey, trace)).collect()
+pub(super) fn faults(application: &Application, trace: &Trace<'_>, after: Time) -> Vec<Fault> {
+    find(trace, after).into_iter().filter_map(|it| it.fault(application, trace)).collect()
 }
 
 /// A race at each occurrence of the step of a fault in the survey, with the rival that `choose` selects.
@@ -291,7 +299,7 @@ fn at_occurrences(
         candidates(&finder, survey.history.start).into_values().find(|all| all.iter().any(is_met));
     let race = |held| {
         let (rivalry, wait) = choose(finder.waits(held))?;
-        Some((rivalry, Race { held, wait: wait + MARGIN }.fault(application, survey, &trace)?))
+        Some((rivalry, Race { held, wait: wait + MARGIN }.fault(application, &trace)?))
     };
     alike.into_iter().flatten().take(MAX_OCCURRENCES).filter_map(race).collect()
 }
@@ -327,9 +335,7 @@ pub(super) fn retries(
     let is_twin =
         |it: &&Operation| it.at > own.at && context.iter().any(|read| it.repeats_read(read));
     let wait = ticks(run.iter().find(is_twin)?.end().since(own.at) + MARGIN);
-    let longest = ticks(MAX_WAIT)
-        .min(survey.lease.map_or(MAX_SIZE, |lease| lease - 1))
-        .min(fault.limit(application)?);
+    let longest = ticks(longest_wait(operations, held)).min(fault.limit(application)?);
     let resized = |fault: &Fault, size| Fault { action: Action::Delay(size), ..fault.clone() };
     match fault.action.size() {
         size if size == longest => (wait < size).then(|| vec![resized(fault, wait)]),

@@ -120,12 +120,8 @@ impl Recovery {
         if let Some(Anomaly::TwoHolders(_, second)) = anomalies.first()
             && !std::mem::replace(&mut self.has_raced_holders, true)
         {
-            let races = races::faults(
-                application,
-                survey,
-                &trace,
-                trace.operations[*second].end().max(last.end()),
-            );
+            let races =
+                races::faults(application, &trace, trace.operations[*second].end().max(last.end()));
             essential.extend(races.into_iter().map(|it| Case { needs_aim: true, ..aimed(it) }));
         }
         // Later work may have overwritten the damage. That is luck, which another occurrence may not have.

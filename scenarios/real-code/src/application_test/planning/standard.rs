@@ -66,7 +66,7 @@ impl Standard {
         planner.add(
             Tier::Races,
             &Case { checks_early: true, ..base.clone() },
-            races::faults(application, survey, &trace, survey.history.start),
+            races::faults(application, &trace, survey.history.start),
         );
         planner.at_steps(Tier::Resets, base, &work, Action::Reset);
         planner.at_steps(Tier::Pauses, base, &work, pause);

@@ -46,8 +46,6 @@ pub(crate) struct Survey {
     pub(crate) base: Case,
     /// The sizes of faults, the most promising first.
     pub(super) sizes: Vec<Ticks>,
-    /// The most frequent lease, unless that is a long one.
-    pub(super) lease: Option<Ticks>,
     /// The case and the run without a warm-up, if `history` begins only shortly before the work.
     pub(super) start_up: Option<(Case, History)>,
     /// Whether every worker has exited for good.
@@ -261,7 +259,6 @@ impl Survey {
             history,
             base,
             sizes: sizes(&leases, pace),
-            lease,
             start_up: None,
             has_ended,
             focus,

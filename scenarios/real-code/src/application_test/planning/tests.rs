@@ -181,6 +181,20 @@ fn the_sale_of_the_last_item_is_preferred_to_a_nearer_race() {
 }
 
 #[test]
+fn a_race_does_not_outlast_the_lease_of_its_worker() {
+    let mut script = Script::default();
+    script.redis("SET lock 1 NX PX 2000", "+OK");
+    script.sleep(498);
+    script.redis("SET counter 1", "+OK");
+    script.sleep(2000);
+    script.redis("SET counter 2", "+OK");
+    assert_eq!(
+        [1, 2].map(|held| races::longest_wait(script.operations(), held).as_millis()),
+        [750, 30_000]
+    );
+}
+
+#[test]
 fn a_single_connection_has_no_races() {
     assert_eq!(held(&shop(Variant::default()).0), []);
 }

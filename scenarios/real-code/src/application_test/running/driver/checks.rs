@@ -11,7 +11,7 @@ use crate::application_test::description::config::PROGRESS;
 use crate::application_test::description::invariant::Invariant;
 use crate::application_test::description::ticks::duration;
 use crate::application_test::observation::Operation;
-use crate::application_test::running::{Case, Fault, LONG_PERIOD};
+use crate::application_test::running::{Case, Fault};
 use crate::campaign::fault::seconds;
 use locklab_protocols::time::Time;
 use std::collections::BTreeSet;
@@ -149,8 +149,7 @@ impl Driver<'_> {
 
     fn sample(&mut self) -> Result<(), RealError> {
         let settle = duration(self.case.settle_ms);
-        let start =
-            self.now() + duration(self.case.settle_ms.min(LONG_PERIOD).max(self.case.length_ms));
+        let start = self.now() + settle.max(duration(self.case.length_ms));
         let mut seen = BTreeSet::new();
         for time in spread(SAMPLES, settle) {
             self.advance(start + time)?;
