@@ -327,15 +327,17 @@ pub(super) fn retries(
     let context = Vec::from_iter(
         Finder::new(trace).context(held).into_iter().skip(1).map(|it| &operations[it]),
     );
-    // A request that holds locks would keep its rivals out.
-    if context.iter().any(|it| it.is_visible() || it.request.is_claim) {
+    // A request that holds locks or a lease would keep its rivals out.
+    if context.iter().any(|it| it.is_visible() || it.request.is_claim)
+        || longest_wait(operations, held) < MAX_WAIT
+    {
         return None;
     }
     let own = &operations[held];
     let is_twin =
         |it: &&Operation| it.at > own.at && context.iter().any(|read| it.repeats_read(read));
     let wait = ticks(run.iter().find(is_twin)?.end().since(own.at) + MARGIN);
-    let longest = ticks(longest_wait(operations, held)).min(fault.limit(application)?);
+    let longest = ticks(MAX_WAIT).min(fault.limit(application)?);
     let resized = |fault: &Fault, size| Fault { action: Action::Delay(size), ..fault.clone() };
     match fault.action.size() {
         size if size == longest => (wait < size).then(|| vec![resized(fault, wait)]),
