@@ -19,9 +19,12 @@ use std::time::Duration;
 /// No request waits longer. A longer wait is a pause, and has its own cases.
 const MAX_WAIT: Duration = Duration::from_secs(30);
 
-/// A request waits this much longer than the rival has needed. If it may, it waits twice as long, because
+/// A request waits this much longer than the rival has needed. If it may, it waits up to twice as long, because
 /// the wait also holds up whoever sends the next request. Shrinking then finds the delay that is needed.
 const MARGIN: Duration = Duration::from_millis(5);
+
+/// The most that this adds, so that it does not provoke a timeout instead.
+const MAX_EXTRA: Duration = Duration::from_secs(2);
 
 /// How many occurrences of a step, and how many later uses of each resource, are compared.
 const MAX_OCCURRENCES: usize = 128;
@@ -271,7 +274,10 @@ impl Race {
     fn fault(self, application: &Application, trace: &Trace<'_>) -> Option<Fault> {
         let target =
             Target::new(trace.operations[self.held].asked.as_ref()?, &trace.steps[self.held]);
-        let size = ticks((self.wait * 2).min(longest_wait(trace.operations, self.held) + MARGIN));
+        let size = ticks(
+            (self.wait + self.wait.min(MAX_EXTRA))
+                .min(longest_wait(trace.operations, self.held) + MARGIN),
+        );
         let fault = target
             .fault(application, Action::Delay(size))
             .filter(|it| it.action.size() >= ticks(self.wait))?;
@@ -336,6 +342,8 @@ pub(super) fn retries(
     let own = &operations[held];
     let is_twin =
         |it: &&Operation| it.at > own.at && context.iter().any(|read| it.repeats_read(read));
+    // If only its own connection repeats the read, a longer wait would only provoke a timeout.
+    operations.iter().filter(is_twin).find(|it| it.route.connection != own.route.connection)?;
     let wait = ticks(run.iter().find(is_twin)?.end().since(own.at) + MARGIN);
     let longest = ticks(MAX_WAIT).min(fault.limit(application)?);
     let resized = |fault: &Fault, size| Fault { action: Action::Delay(size), ..fault.clone() };
