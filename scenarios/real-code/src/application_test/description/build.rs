@@ -23,13 +23,16 @@ const MAX_OUTPUT: usize = 64 << 10;
 
 /// Reads the id of the build, and a second line when that has ended. If its input closes before, as it
 /// does however this process ends, it kills the build's descendants and its own process group.
+///
+/// It first lets this process finish its exit. If the build were stopped by then, the kernel would hang up
+/// its orphaned group, and a descendant in another session would escape.
 const WATCHDOG: &str = r#"trap '' HUP INT TERM
 end() {
     kill -STOP "$1"
     for child in $(cat /proc/"$1"/task/*/children); do end "$child"; done
     kill -KILL "$1"
 }
-if read -r build; then read -r _ && exit; end "$build"; fi
+if read -r build; then read -r _ && exit; sleep 0.1; end "$build"; fi
 kill -KILL 0"#;
 
 struct Watchdog(Child);
