@@ -1,4 +1,4 @@
-//! What a request asks for, in the same terms for every protocol.
+//! The meaning of a request, in the same terms for every protocol.
 
 use super::{fields, redis, sql};
 use crate::virtual_time::wire::frame::{Call, Effect};

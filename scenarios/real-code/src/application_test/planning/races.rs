@@ -20,7 +20,7 @@ use std::time::Duration;
 const MAX_WAIT: Duration = Duration::from_secs(30);
 
 /// A request waits this much longer than the rival has needed. If it may, it waits up to twice as long, because
-/// the wait also holds up whoever sends the next request. Shrinking then finds the delay that is needed.
+/// the wait also delays the client of the next request. Shrinking then finds the delay that is needed.
 const MARGIN: Duration = Duration::from_millis(5);
 
 /// The most that this adds, so that it does not provoke a timeout instead.
