@@ -42,6 +42,25 @@ fn accepting_one_cause_of_a_violation_does_not_accept_another() {
 }
 
 #[test]
+fn an_accepted_cause_does_not_hide_one_that_only_the_search_finds() {
+    if !is_installed("redis") {
+        return;
+    }
+    // A crash after `lpush` adds a second entry. The flag is lost only if the worker crashes twice between its two writes.
+    let script = |undo: &str| {
+        format!(
+            "[ $(r exists logged) = 1 ] || {{ r lpush log 1; r set logged 1; }}; r incr a; r incr b; r incr c
+            [ $(r exists done) = 1 ] && exit; [ $(r incr attempts) -lt 3 ] || {undo}; r set done 1"
+        )
+    };
+    for (undo, code, phrases) in [("r lpush log 2", 1, &["after a crash"][..]), (":", 0, &[])] {
+        let project = on_redis("", &script(undo), "[ $(r llen log) -lt 2 ]");
+        project.write("shop/accepted.toml", "'done, at LPUSH log' = 'known'");
+        project.expect("test shop --jobs 1 --first --faults crash --runs 150", code, phrases);
+    }
+}
+
+#[test]
 fn a_long_prefix_hides_no_write() {
     if !is_installed("redis") {
         return;

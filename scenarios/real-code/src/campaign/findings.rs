@@ -5,7 +5,7 @@ use super::workload::{Case, Runner};
 use locklab_scenarios_core::test_report::TestFinding;
 use std::collections::BTreeSet;
 
-/// How many violations that a finding seems to explain are shrunk all the same, because they strike
+/// How many violations that a finding seems to explain are shrunk all the same, because they occur
 /// at another request. One that breaks another rule always is.
 const MAX_DOUBTS: u32 = 2;
 
@@ -27,6 +27,11 @@ pub(crate) trait Cause: Clone + Ord + Send {
     /// True if shrinking the other would evidently give this case again.
     fn covers(&self, other: &Self) -> bool {
         self == other
+    }
+
+    /// False if the other may have another signature, so that accepting this one says nothing about it.
+    fn is_signed_like(&self, _other: &Self) -> bool {
+        true
     }
 
     /// The name by which a team accepts it, if that is not the id of its finding.
@@ -98,9 +103,11 @@ impl<R: Runner> Findings<R> {
         let position = self.explanation(cause)?;
         let group = &mut self.groups[position];
         let has_rule = group.members.iter().any(|member| member.cause.is_same_harm(cause));
-        let is_doubtful = !group.members.iter().any(|member| member.cause.covers(cause))
-            && (!has_rule || group.doubts < MAX_DOUBTS)
-            && self.doubted.insert(cause.clone());
+        let may_differ = !group.members.iter().any(|member| member.cause.covers(cause))
+            && (!has_rule || group.doubts < MAX_DOUBTS);
+        let may_be_hidden =
+            group.members.iter().all(|it| it.is_accepted && !it.cause.is_signed_like(cause));
+        let is_doubtful = (may_differ || may_be_hidden) && self.doubted.insert(cause.clone());
         group.doubts += u32::from(is_doubtful && has_rule);
         (!is_doubtful).then_some(position)
     }

@@ -116,6 +116,13 @@ impl<'a> Finder<'a> {
         context
     }
 
+    /// Where the step first occurs with which a change's context begins. Races that make the same read stale have one cause.
+    fn origin(&self, held: usize) -> usize {
+        let steps = &self.trace.steps;
+        let first = self.context(held).into_iter().min().unwrap_or(held);
+        steps.iter().position(|it| *it == steps[first]).unwrap_or(first)
+    }
+
     /// The step that follows an operation on its connection.
     fn successor(&self, index: usize) -> Option<&Step> {
         let all = &self.connections[&self.trace.operations[index].route.connection];
@@ -271,7 +278,8 @@ pub(super) fn longest_wait(operations: &[Operation], held: usize) -> Duration {
 
 impl Race {
     /// The delay that brings it about. One that may let a lease expire is left to the pauses.
-    fn fault(self, application: &Application, trace: &Trace<'_>) -> Option<Fault> {
+    fn fault(self, application: &Application, finder: &Finder<'_>) -> Option<Fault> {
+        let trace = finder.trace;
         let target =
             Target::new(trace.operations[self.held].asked.as_ref()?, &trace.steps[self.held]);
         let size = ticks(
@@ -281,13 +289,14 @@ impl Race {
         let fault = target
             .fault(application, Action::Delay(size))
             .filter(|it| it.action.size() >= ticks(self.wait))?;
-        let site = Some(Site { position: Some((Site::RACE, self.held)), ..target.site });
+        let site = Some(Site { position: Some((Site::RACE, 2 * finder.origin(self.held))), ..target.site });
         Some(Fault { is_race: true, site, ..fault })
     }
 }
 
 pub(super) fn faults(application: &Application, trace: &Trace<'_>, after: Time) -> Vec<Fault> {
-    find(trace, after).into_iter().filter_map(|it| it.fault(application, trace)).collect()
+    let finder = Finder::new(trace);
+    find(trace, after).into_iter().filter_map(|it| it.fault(application, &finder)).collect()
 }
 
 /// A race at each occurrence of the step of a fault in the survey, with the rival that `choose` selects.
@@ -305,7 +314,7 @@ fn at_occurrences(
         candidates(&finder, survey.history.start).into_values().find(|all| all.iter().any(is_met));
     let race = |held| {
         let (rivalry, wait) = choose(finder.waits(held))?;
-        Some((rivalry, Race { held, wait: wait + MARGIN }.fault(application, &trace)?))
+        Some((rivalry, Race { held, wait: wait + MARGIN }.fault(application, &finder)?))
     };
     alike.into_iter().flatten().take(MAX_OCCURRENCES).filter_map(race).collect()
 }

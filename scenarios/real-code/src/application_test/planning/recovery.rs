@@ -124,15 +124,16 @@ impl Recovery {
                 races::faults(application, &trace, trace.operations[*second].end().max(last.end()));
             essential.extend(races.into_iter().map(|it| Case { needs_aim: true, ..aimed(it) }));
         }
+        let mut races = Vec::new();
         // Later work may have overwritten the damage. That is luck, which another occurrence may not have.
         if run.case.checks_early
             && !run.history.forgiven.is_empty()
             && !std::mem::replace(&mut self.has_repeated_race, true)
         {
             let base = Case { settle_ms: SECOND, ..survey.base.clone() };
-            let races =
+            let faults =
                 races::repetitions(application, survey, last).into_iter().take(RACE_REPETITIONS);
-            essential.extend(races.map(|it| base.with_faults(vec![it])));
+            races.extend(faults.map(|it| base.with_faults(vec![it])));
         }
         let mut points = trace.points(Time(last.sent_ns + 2));
         points.retain(|it| {
@@ -153,7 +154,7 @@ impl Recovery {
             .flatten();
         let retries =
             retries.into_iter().flatten().filter(|it| self.retried.insert((it.sent_ns, it.action)));
-        let races = retries.map(|it| run.case.with_faults(vec![it])).collect();
+        races.extend(retries.map(|it| run.case.with_faults(vec![it])));
         let mut sequels =
             Sequels { essential, races, at_points: crashes.chain(resets).map(aimed).collect() };
         for cases in [&mut sequels.essential, &mut sequels.at_points] {

@@ -13,33 +13,36 @@ pub(super) struct Violation {
     follows_data_loss: bool,
     /// That of the first fault.
     site: Option<Site>,
-    has_one_fault: bool,
+    /// The steps of the other faults.
+    later_steps: Vec<Option<String>>,
 }
 
 impl Violation {
     pub(super) fn new(check: &str, run: &Run) -> Self {
+        let mut sites = run.case.faults.iter().map(|it| it.site.clone());
         Self {
             check: check.to_owned(),
             follows_data_loss: run.history.erased_server.is_some(),
-            site: run.case.faults.first().and_then(|it| it.site.clone()),
-            has_one_fault: run.case.faults.len() == 1,
+            site: sites.next().flatten(),
+            later_steps: sites.map(|it| Some(it?.step)).collect(),
         }
+    }
+
+    fn step(&self) -> Option<&str> {
+        self.site.as_ref().map(|it| &*it.step)
     }
 }
 
 impl Cause for Violation {
     const IS_TRANSITIVE: bool = true;
 
-    /// Only the faults that are injected at every step can show that two places are separate. One race
-    /// can be brought about at most steps of its job, so those cannot.
+    /// Only the faults that are injected at every step can show that two places are separate.
     fn explains(&self, other: &Self) -> bool {
-        let position = |it: &Self| it.site.as_ref()?.position.filter(|_| it.has_one_fault);
-        let step = |it: &Self| it.site.as_ref().map(|it| it.step.clone());
+        let position = |it: &Self| it.site.as_ref()?.position.filter(|_| it.later_steps.is_empty());
         self.is_same_harm(other)
             && match (position(self), position(other)) {
                 (Some((kind, own)), Some(theirs)) => {
-                    step(self) == step(other)
-                        || kind == theirs.0 && (kind == Site::RACE || own.abs_diff(theirs.1) <= 1)
+                    self.step() == other.step() || kind == theirs.0 && own.abs_diff(theirs.1) <= 1
                 }
                 _ => true,
             }
@@ -53,6 +56,10 @@ impl Cause for Violation {
         self.explains(other)
     }
 
+    fn is_signed_like(&self, other: &Self) -> bool {
+        (self.step(), &self.later_steps) == (other.step(), &other.later_steps)
+    }
+
     fn signature(&self) -> Option<String> {
         let Site { step, position } = self.site.as_ref()?;
         Some(format!("{} {} {step} {position:?}", self.check, self.follows_data_loss))
@@ -60,7 +67,7 @@ impl Cause for Violation {
 
     fn sign(&self, finding: &mut TestFinding, is_exact: bool) {
         let is_at_step = self.site.as_ref().is_some_and(|it| it.position.is_some());
-        finding.sign_invariant(self.site.as_ref().map(|it| &*it.step), is_exact || is_at_step);
+        finding.sign_invariant(self.step(), is_exact || is_at_step);
     }
 
     fn distinguish(&self, finding: &mut TestFinding, others: &[TestFinding]) {
@@ -74,7 +81,7 @@ mod tests {
 
     fn at(step: &str, position: Option<(&'static str, usize)>) -> Violation {
         let site = Some(Site { step: step.to_owned(), position });
-        Violation { check: "paid".to_owned(), follows_data_loss: false, site, has_one_fault: true }
+        Violation { check: "paid".to_owned(), follows_data_loss: false, site, later_steps: Vec::new() }
     }
 
     #[test]

@@ -14,7 +14,7 @@ use crate::application_test::planning::{
 };
 use crate::application_test::reporting::artifact::ApplicationArtifact;
 use crate::application_test::reporting::story::guarantee;
-use crate::application_test::running::{Case, MAX_EXTRA_ATTEMPTS, Run, Runner};
+use crate::application_test::running::{Case, LONG_PERIOD, MAX_EXTRA_ATTEMPTS, Run, Runner};
 use crate::campaign::budget::Budget;
 use crate::campaign::fault::seconds;
 use crate::campaign::run::{Plan, run, stamp, unprepared};
@@ -41,6 +41,8 @@ struct Workers<'a> {
     recovery: Recovery,
     /// How many more cases at new points can be standard ones.
     recovery_cases: usize,
+    /// How many have exceeded that limit.
+    deferred_recovery_cases: usize,
     progress: Progress,
     /// What the cost limits have left out.
     omissions: BTreeSet<String>,
@@ -150,6 +152,7 @@ fn plan<'a>(
         search: Search::new(survey, (options.seed, options.shard.0)),
         recovery: Recovery::new(application, survey),
         recovery_cases: standard.work.len().max(MIN_RECOVERY_CASES),
+        deferred_recovery_cases: 0,
         progress: Progress::new(&standard),
         omissions: standard.omissions.into_iter().collect(),
         leader_changes: 0,
@@ -211,6 +214,7 @@ impl Workers<'_> {
             jobs.push(if self.recovery_cases > 0 {
                 standard_job(Tier::Recovery, case)
             } else {
+                self.deferred_recovery_cases += 1;
                 Source::FollowUp.job(case)
             });
             self.recovery_cases = self.recovery_cases.saturating_sub(1);
@@ -270,8 +274,10 @@ impl<'a> Workload<Tester<'a>> for Workers<'a> {
     }
 
     fn adapt(&self, case: &mut Case) {
-        let has_flickered = self.application.has_flickered.load(Relaxed);
-        case.extra_attempts = if has_flickered { MAX_EXTRA_ATTEMPTS } else { 0 };
+        // With a long period, the attempts cost less than the run that would show whether they are needed.
+        let may_flicker = self.application.has_flickered.load(Relaxed)
+            || self.knowledge.survey.base.settle_ms > LONG_PERIOD;
+        case.extra_attempts = if may_flicker { MAX_EXTRA_ATTEMPTS } else { 0 };
     }
 
     fn observe(
@@ -344,6 +350,11 @@ impl<'a> Workload<Tester<'a>> for Workers<'a> {
     fn finish(self, report: &mut TestReport) {
         self.progress.report(report);
         self.omissions.iter().for_each(|it| report.add_coverage(it));
+        if let count @ 1.. = self.deferred_recovery_cases {
+            report.add_coverage(&format!(
+                "The recovery code has many steps, so {count} of its faults are not among the standard cases."
+            ));
+        }
         let survey = &self.knowledge.survey;
         self.unsurveyed_work.iter().for_each(|doubt| report.add_doubt(doubt));
         if !self.missing_kinds.is_empty() && report.findings.is_empty() {
