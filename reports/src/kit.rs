@@ -46,7 +46,7 @@ mod findings;
 mod process;
 
 #[doc(inline)]
-pub use locklab_real_code::kit::{Feature, Lock, Request, Result, Settings, serve};
+pub use locklab_real_core::kit::{Feature, Lock, Request, Result, Settings, serve};
 
 use process::Caller;
 use std::collections::BTreeMap;

@@ -3,9 +3,9 @@
 use super::findings::Findings;
 use super::process::Caller;
 use super::{Test, Verdict};
-use locklab_real_code::campaign::{Settings, TestOptions};
-use locklab_real_code::library_test::{self, TestArtifact};
-use locklab_real_code::{Adapter, Site, VirtualLibrary, recipe};
+use locklab_real_core::campaign::{Settings, TestOptions};
+use locklab_real_core::library_test::{self, TestArtifact};
+use locklab_real_core::{Adapter, Site, VirtualLibrary, recipe};
 use locklab_text::accepted::Accepted;
 use locklab_text::terminal::Terminal;
 use locklab_text::test_report::{self, Outcome};

@@ -2,9 +2,9 @@
 
 use super::campaign::PLAIN;
 use super::process::Caller;
-use locklab_real_code::VirtualLibrary;
-use locklab_real_code::campaign::Observer;
-use locklab_real_code::library_test::TestArtifact;
+use locklab_real_core::VirtualLibrary;
+use locklab_real_core::campaign::Observer;
+use locklab_real_core::library_test::TestArtifact;
 use locklab_scenarios::test_report::{TestFinding, TestReport};
 use locklab_text::accepted::Accepted;
 use locklab_text::test_report;

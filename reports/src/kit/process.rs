@@ -4,8 +4,8 @@
 //! it reaches the same call, it serves requests instead of starting another campaign.
 
 use super::{Lock, Test};
-use locklab_real_code::Adapter;
-use locklab_real_code::kit::serve_on;
+use locklab_real_core::Adapter;
+use locklab_real_core::kit::serve_on;
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fs::File;

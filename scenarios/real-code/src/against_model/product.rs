@@ -44,7 +44,7 @@ mod tests {
     #[test]
     fn each_product_has_a_recipe_of_its_own() {
         for product in ServerProduct::ALL {
-            assert!(crate::shipped::recipe(product.recipe()).is_ok(), "{product:?}");
+            assert!(crate::recipe(product.recipe()).is_ok(), "{product:?}");
             assert_eq!(ServerProduct::of_recipe(product.recipe()), Some(product));
         }
     }

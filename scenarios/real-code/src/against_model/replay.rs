@@ -7,9 +7,8 @@
 
 use super::recording::ServerStep;
 use super::resp::{Answer, Connection};
-use crate::clock::WallClock;
-use crate::servers::Servers;
-use crate::{RealError, Site, shipped};
+use crate::single_server::SingleServer;
+use crate::{RealError, Site};
 use locklab_protocols::contract::Reading;
 use locklab_protocols::id::LockId;
 use locklab_protocols::redis::keys::{Key, KeyExpiry, Keys};
@@ -55,9 +54,8 @@ const SHORT: u64 = 20 * 24 * 3600 * 1_000_000_000;
 /// A real Redis whose clock the host moves.
 #[derive(Debug)]
 pub struct RealRedis {
-    servers: Servers,
+    server: SingleServer,
     connection: Connection,
-    clock: WallClock,
     /// The time that the clock shows, in milliseconds since [`BEGINS`].
     shows: i64,
     /// The nanoseconds of the simulation for which a millisecond stands.
@@ -88,30 +86,10 @@ impl RealRedis {
     ///
     /// If it does not start, or its clock cannot be set: there is no C compiler, or this is not Linux.
     pub fn start(site: &Site) -> Result<Self, RealError> {
-        let failed = |how: String| RealError::Server { name: "redis".to_owned(), how };
-        let recipe = shipped::recipe("redis").map_err(failed)?;
-        if let Some(why) = recipe.why_not() {
-            return Err(failed(format!("cannot be used: {why}")));
-        }
-        let mut servers = Servers::alone(&recipe, &site.folders_with_clocks()?)?;
-        let clock = servers.all[0].clock.take();
-        let clock = clock.ok_or_else(|| {
-            failed(
-                "has a clock that cannot be set: there is no C compiler, or this is not Linux"
-                    .to_owned(),
-            )
-        })?;
-        let port = servers.port(0).map_err(RealError::io("find a port"))?;
-        let connection = Connection::open(port).map_err(RealError::io("connect to Redis"))?;
-        Ok(Self {
-            servers,
-            connection,
-            clock,
-            shows: 0,
-            unit: 1_000,
-            ends: BTreeMap::new(),
-            ended: None,
-        })
+        let server = SingleServer::start(site, "redis", true)?;
+        let connection =
+            Connection::open(server.port()?).map_err(RealError::io("connect to Redis"))?;
+        Ok(Self { server, connection, shows: 0, unit: 1_000, ends: BTreeMap::new(), ended: None })
     }
 
     fn ask(&mut self, words: &[&str]) -> io::Result<Answer> {
@@ -162,7 +140,7 @@ impl RealRedis {
 
     /// Ends it.
     pub fn end(self) {
-        self.servers.end();
+        self.server.end();
     }
 
     /// Nanoseconds of the simulation in milliseconds of Redis.
@@ -173,14 +151,14 @@ impl RealRedis {
     fn show(&mut self, shows: i64) -> io::Result<()> {
         if shows != self.shows {
             self.shows = shows;
-            self.clock.stand_at((BEGINS + shows) * 1_000_000)?;
+            self.server.stop_clock_at((BEGINS + shows) * 1_000_000)?;
         }
         Ok(())
     }
 
     /// It starts with these keys alone.
     fn restore(&mut self, keys: &Keys) -> io::Result<()> {
-        self.clock.stand_at((BEGINS + self.shows) * 1_000_000)?;
+        self.server.stop_clock_at((BEGINS + self.shows) * 1_000_000)?;
         self.ask(&["FLUSHALL"])?;
         self.ends.clear();
         for (lock, key) in keys.iter() {

@@ -17,9 +17,9 @@ mod tests;
 mod zookeeper;
 
 use super::ServerProduct;
-use crate::servers::Servers;
+use crate::single_server::SingleServer;
 use crate::supervision::clocks::Epoch;
-use crate::{RealError, Site, shipped};
+use crate::{RealError, Site};
 use locklab_protocols::id::LockId;
 use locklab_protocols::locks::database_session::DatabaseLockKind;
 use locklab_sim::chance::Chance;
@@ -110,7 +110,7 @@ type Play = fn(u16, &mut dyn SessionModel, u64) -> io::Result<(u64, Option<Strin
 /// A real server with sessions that is asked what its model is asked.
 #[derive(Debug)]
 pub struct RealSessionServer {
-    servers: Servers,
+    server: SingleServer,
     /// The lock of a database that is its model; `None` if that is the lock table of a replicated log.
     kind: Option<DatabaseLockKind>,
     play: Play,
@@ -137,17 +137,12 @@ impl RealSessionServer {
             ServerProduct::ZooKeeper => ("ZooKeeper", None, play::<zookeeper::ZooKeeperSession>),
             ServerProduct::Redis => return Err(failed("has no model with sessions".to_owned())),
         };
-        let recipe = shipped::recipe(name).map_err(failed)?;
-        if let Some(why) = recipe.why_not() {
-            return Err(failed(format!("cannot be used: {why}")));
-        }
-        let servers = Servers::alone(&recipe, &site.folders_without_clocks()?)?;
-        Ok(Self { servers, kind, play, product, steps: 0 })
+        Ok(Self { server: SingleServer::start(site, name, false)?, kind, play, product, steps: 0 })
     }
 
     /// Ends it.
     pub fn end(self) {
-        self.servers.end();
+        self.server.end();
     }
 
     /// Does the same to both, as chance of this number has it. Returns the first difference, if there is one.
@@ -171,10 +166,10 @@ impl RealSessionServer {
         model: &mut dyn SessionModel,
         number: u64,
     ) -> Result<Option<String>, RealError> {
-        let port = self.servers.port(0).map_err(RealError::io("find a port"))?;
+        let port = self.server.port()?;
         let (steps, difference) = (self.play)(port, model, number).map_err(|error| {
             let how = format!("cannot be asked in run {number}: {error}");
-            RealError::Server { name: self.servers.recipe.name.clone(), how }
+            RealError::Server { name: self.server.name().to_owned(), how }
         })?;
         self.steps += steps;
         Ok(difference)

@@ -53,7 +53,7 @@ impl SessionModel for WrongModel {
 fn tells_its_model_from_wrong_ones(product: ServerProduct, own: Mistake) {
     use Mistake::{AnybodyUnlocks, CancelledStaysInQueue, LocksOutliveSessions};
     let name = product.recipe();
-    assert_eq!(shipped::recipe(name).expect("it is built in").why_not(), None);
+    assert_eq!(crate::recipe(name).expect("it is built in").why_not(), None);
     // Nobody kills this program: the janitor has nothing to do.
     let site = Site::new(Path::new("true")).expect("a site");
     let mut server = RealSessionServer::start(&site, product).expect("it starts");

@@ -14,7 +14,7 @@ use super::proxy::Proxy;
 use super::recipe::{ClientTarget, ProcessRecipe, Recipe};
 use crate::supervision::clocks::Epoch;
 use crate::supervision::folder::Folder;
-use locklab_protocols::id::{NodeId, ServerId};
+use locklab_protocols::id::ServerId;
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
@@ -162,16 +162,6 @@ impl Servers {
         }
         let watched = Watcher::begin(recipe, &places, proxy);
         Ok(Self { recipe: recipe.clone(), all, places, watched })
-    }
-
-    /// Starts servers that no client reaches through a proxy.
-    pub(super) fn alone(recipe: &Recipe, folders: &RunFolders) -> Result<Self, RealError> {
-        let nodes: Vec<NodeId> = (0..recipe.each().count())
-            .map(|slot| ServerId::at(slot).into())
-            .chain([NodeId::Storage])
-            .collect();
-        let proxy = Proxy::start(&nodes, 1).map_err(RealError::io("start a proxy"))?;
-        Self::start(recipe, folders, &Arc::new(proxy))
     }
 
     /// The port of a server itself.

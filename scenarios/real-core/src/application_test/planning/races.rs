@@ -289,7 +289,10 @@ impl Race {
         let fault = target
             .fault(application, Action::Delay(size))
             .filter(|it| it.action.size() >= ticks(self.wait))?;
-        let site = Some(Site { position: Some((Site::RACE, 2 * finder.origin(self.held))), ..target.site });
+        let site = Some(Site {
+            position: Some((Site::RACE, 2 * finder.origin(self.held))),
+            ..target.site
+        });
         Some(Fault { is_race: true, site, ..fault })
     }
 }

@@ -88,7 +88,7 @@ impl Site {
         Ok(site)
     }
 
-    fn path(&self, name: &str) -> PathBuf {
+    pub(super) fn path(&self, name: &str) -> PathBuf {
         let folder = self.folder.as_ref().expect("it is there until the site goes");
         folder.path().join(name)
     }
@@ -105,16 +105,6 @@ impl Site {
         });
         // Nobody gets a library preloaded who does not need it.
         self.folders(self.folder_of(adapter)?, sets_clocks)
-    }
-
-    /// The folders for servers alone, whose clocks can be set.
-    pub(super) fn folders_with_clocks(&self) -> Result<RunFolders, RealError> {
-        self.folders(self.path("kits"), true)
-    }
-
-    /// The folders for servers alone, whose clocks are left alone.
-    pub(super) fn folders_without_clocks(&self) -> Result<RunFolders, RealError> {
-        self.folders(self.path("kits"), false)
     }
 
     pub(super) fn folders(

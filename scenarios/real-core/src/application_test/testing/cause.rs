@@ -81,7 +81,12 @@ mod tests {
 
     fn at(step: &str, position: Option<(&'static str, usize)>) -> Violation {
         let site = Some(Site { step: step.to_owned(), position });
-        Violation { check: "paid".to_owned(), follows_data_loss: false, site, later_steps: Vec::new() }
+        Violation {
+            check: "paid".to_owned(),
+            follows_data_loss: false,
+            site,
+            later_steps: Vec::new(),
+        }
     }
 
     #[test]
