@@ -21,9 +21,14 @@
 //! through libc. A [`VirtualLibrary`] has neither limit.
 
 #![cfg(unix)]
+#![cfg_attr(
+    not(feature = "applications"),
+    expect(dead_code, reason = "`application_test` is the only user of some helpers")
+)]
 
 mod adapter;
 mod adapter_process;
+#[cfg(feature = "applications")]
 #[doc(hidden)]
 pub mod application_test;
 #[doc(hidden)]

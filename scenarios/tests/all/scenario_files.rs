@@ -602,17 +602,15 @@ fn a_file_that_cannot_be_read_says_so() {
 fn an_error_shows_its_place() {
     let error = read("name = \"some\"\nclients = 0\n").expect_err("nobody is there");
     let mut shown = String::new();
-    let handler =
-        miette::GraphicalReportHandler::new_themed(miette::GraphicalTheme::unicode_nocolor());
-    handler.render_report(&mut shown, &error).expect("a string takes it");
-    let expected = "  × some.toml:2: `clients` is 0, but must be at least 1
-   ╭─[some.toml:2:11]
- 1 │ name = \"some\"
- 2 │ clients = 0
-   ·           ┬
-   ·           ╰── here
-   ╰────
-  help: a scenario needs at least one client
+    miette::NarratableReportHandler::new().render_report(&mut shown, &error).expect("it is text");
+    let expected = "some.toml:2: `clients` is 0, but must be at least 1
+    Diagnostic severity: error
+Begin snippet for some.toml starting at line 1, column 1
+
+snippet line 1: name = \"some\"
+snippet line 2: clients = 0
+    label at line 2, column 11: here
+diagnostic help: a scenario needs at least one client
 ";
     assert_eq!(shown, expected);
 }
