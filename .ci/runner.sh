@@ -15,14 +15,20 @@ scratch=$(mktemp -d)
 declare -A lanes=()
 trap 'kill -- "${lanes[@]/#/-}" 2> /dev/null || true; rm -rf "$scratch"' EXIT
 
-# step COMMAND...
+# step COMMAND...: if PASSED names a directory, a step that passes is recorded there, and is not run again.
 step() {
-    local result=ok times TIMEFORMAT='%0R %0U %0S' wall user system
+    local result=ok times TIMEFORMAT='%0R %0U %0S' wall user system record
+    record=${PASSED:+$PASSED/$(cksum <<< "$*" | cut -d' ' -f1)}
+    if [ -f "$record" ]; then
+        tee --append "$scratch/table" < "$record"
+        return
+    fi
     printf '\n== %s\n' "$*"
     times=$(mktemp --tmpdir="$scratch")
     ({ time "$@" 2>&1; } 2> "$times") || result=FAILED
     read -r wall user system < <(tail --lines 1 "$times")
     printf '%-6s %6s %6s  %.90s\n' "$result" "$wall" "$((user + system))" "$*" | tee --append "$scratch/table"
+    [ -z "$record" ] || [ "$result" != ok ] || { mkdir -p "$PASSED" && tail --lines 1 "$scratch/table" > "$record"; }
 }
 
 # start FUNCTION: runs its steps in the background, in their own process group.

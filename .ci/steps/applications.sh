@@ -57,6 +57,9 @@ mypy --strict --ignore-missing-imports --disable-error-code import-untyped --all
 for application in "$examples"/benchmark/{http-error,late-reaper,out*,overdraft,pgbouncer-*,re*-before-*,waffle-*}; do
     mypy --strict --ignore-missing-imports --disable-error-code import-untyped --allow-untyped-decorators --cache-dir "$scratch/mypy" "$application"
 done
+for application in "$examples"/benchmark/*/app.py; do
+    mypy --strict --ignore-missing-imports --disable-error-code import-untyped --cache-dir "$scratch/mypy" "$application"
+done
 check_gofmt "$examples"
 cp -R "$examples/bullmq" "$scratch/"
 (cd "$scratch/bullmq" && npm install --silent && npm run --silent lint)

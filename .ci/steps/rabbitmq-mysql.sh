@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs RabbitMQ and MySQL. Checks that their example applications have their bugs found and replayed exactly,
-# that the accounts of a Compose file work on them and on MariaDB, and that the databases survive a power loss.
+# that the accounts of a Compose file work on them and on MariaDB, that the databases survive a power loss,
+# and that races show the anomalies of their isolation levels.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
@@ -25,7 +26,7 @@ expect() {
 }
 
 FORMS=0 scenarios/applications/run.sh celery-rabbitmq django-mysql || { tail --lines 40 "$WORK"/reports-*/*.txt && exit 1; }
-cargo thorough --locked -- a_durable_server
+cargo thorough --locked -- --include-ignored a_durable_server mysql_has_each_anomaly mariadb_has_each_anomaly
 cd "$WORK"
 for finding in reports-*/{celery-rabbitmq,django-mysql}-0/*/; do
     expect 1 'is still violated' replay "$finding"

@@ -37,7 +37,10 @@ fn test(
             ":v",
         ),
         _ => (
-            "mariadb --user=root --database=mysql",
+            match server {
+                "mysql" => "mysql --user=root --database=app",
+                _ => "mariadb --user=root --database=mysql",
+            },
             format!("SET TRANSACTION ISOLATION LEVEL {level}; BEGIN"),
             format!("SELECT {};", read.replace("AS v", "INTO @v")),
             "@v",
@@ -79,14 +82,25 @@ fn postgres_has_each_anomaly_only_where_its_isolation_allows_it() {
     test("postgres", WRITE_SKEW, ("READ COMMITTED", "SELECT pg_advisory_xact_lock(1);"), false);
 }
 
-#[test]
-fn mariadb_has_each_anomaly_only_where_its_isolation_allows_it() {
-    if !is_installed("mariadb") {
-        return;
-    }
+fn test_innodb(server: &str) {
     for anomaly in [LOST_UPDATE, WRITE_SKEW] {
-        test("mariadb", anomaly, ("READ COMMITTED", ""), true);
-        test("mariadb", anomaly, ("SERIALIZABLE", ""), false);
+        test(server, anomaly, ("READ COMMITTED", ""), true);
+        test(server, anomaly, ("SERIALIZABLE", ""), false);
     }
-    test("mariadb", LOST_UPDATE, ("READ COMMITTED", "SELECT GET_LOCK('job', 60);"), false);
+    test(server, WRITE_SKEW, ("REPEATABLE READ", ""), true);
+    test(server, LOST_UPDATE, ("READ COMMITTED", "SELECT GET_LOCK('job', 60);"), false);
+}
+
+#[test]
+#[ignore = "needs MySQL; .ci/steps/rabbitmq-mysql.sh runs it"]
+fn mysql_has_each_anomaly_only_where_its_isolation_allows_it() {
+    test_innodb("mysql");
+    test("mysql", LOST_UPDATE, ("REPEATABLE READ", ""), true);
+}
+
+/// Whether `REPEATABLE READ` allows a lost update depends on the default of `innodb_snapshot_isolation`.
+#[test]
+#[ignore = "needs MariaDB; .ci/steps/rabbitmq-mysql.sh runs it"]
+fn mariadb_has_each_anomaly_only_where_its_isolation_allows_it() {
+    test_innodb("mariadb");
 }

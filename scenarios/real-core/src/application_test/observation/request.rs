@@ -41,6 +41,8 @@ pub(crate) struct Request {
     /// Whether those are tables, whose names never contain data.
     pub(crate) is_on_tables: bool,
     pub(crate) values: Vec<String>,
+    /// Those that select its rows, or name its lock.
+    pub(crate) selectors: Vec<String>,
     /// The leases and timeouts that it sets or checks.
     pub(crate) leases: Vec<Duration>,
     pub(crate) empty_reply: EmptyReply,
@@ -63,6 +65,7 @@ impl Request {
             accesses: Vec::new(),
             is_on_tables: false,
             values: Vec::new(),
+            selectors: Vec::new(),
             leases: Vec::new(),
             empty_reply: EmptyReply::Changed,
             is_claim: false,

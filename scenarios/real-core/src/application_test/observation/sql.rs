@@ -152,6 +152,7 @@ fn add(all: &mut Request, one: Request) {
         all.accesses.extend(Some(access).filter(|it| !all.accesses.contains(it)));
     }
     all.values.extend(one.values);
+    all.selectors.extend(one.selectors);
     all.leases.extend(one.leases);
     all.lock = one.lock.or(all.lock.take());
     all.is_claim |= one.is_claim;
@@ -212,7 +213,10 @@ fn statement(terms: &[Term], now: Duration) -> Request {
     {
         request.effect = Effect::Chatter;
     }
+    let is_lock = request.accesses.iter().any(|it| it.name == LOCK);
+    let condition = (0..terms.len()).find(|at| is_lock || keyword(terms, *at) == K::WHERE);
     Request {
+        selectors: values(&terms[condition.unwrap_or(terms.len())..]).cloned().collect(),
         program: skeleton(terms, &request.accesses),
         values: values(terms).cloned().collect(),
         ..request

@@ -3,6 +3,8 @@
 //! The run without faults shows when the rival comes. Of all occurrences of a step, the one that must
 //! wait least is chosen, so the delay is as ordinary as the workload allows.
 
+mod lock_order;
+
 use super::faults::Target;
 use super::points::{Phase, Trace};
 use super::survey::Survey;
@@ -42,7 +44,12 @@ enum Rivalry {
     Twin,
     /// It uses the same table or key, and one of the two writes.
     Conflict,
+    /// It takes two locks of the request's connection in the opposite order.
+    Inversion,
 }
+
+/// The rival of each kind of race, and how long a request waits for it.
+type Waits = [Option<(Rivalry, Duration)>; 4];
 
 /// A request to hold back, by its position, and for how long.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -192,8 +199,9 @@ impl<'a> Finder<'a> {
     }
 
     /// How long a change waits for its best rival. For a commit, also how long for another kind of reader, who
-    /// sees the old data, and for a writer and then a reader, who sees the two in the wrong order.
-    fn waits(&self, held: usize) -> [Option<(Rivalry, Duration)>; 3] {
+    /// sees the old data, and for a writer and then a reader, who sees the two in the wrong order. The last
+    /// wait is for a deadlock.
+    fn waits(&self, held: usize) -> Waits {
         let (operations, rivals) = (self.trace.operations, self.rivals(held));
         let wait = |index: usize| operations[index].end().since(operations[held].at);
         let best = rivals
@@ -211,7 +219,13 @@ impl<'a> Finder<'a> {
             reader.map(|(it, rivalry)| (*rivalry, wait(*it))).filter(|it| it.1 <= MAX_WAIT)
         };
         let writer = later().find(|it| self.trace.steps[it.0] == self.trace.steps[held]);
-        [best, reader_after(Time::ZERO), writer.and_then(|it| reader_after(operations[it.0].end()))]
+        let inversion = self.inversion(held).map(|it| (Rivalry::Inversion, wait(it)));
+        [
+            best,
+            reader_after(Time::ZERO),
+            writer.and_then(|it| reader_after(operations[it.0].end())),
+            inversion.filter(|it| it.1 <= MAX_WAIT),
+        ]
     }
 }
 
@@ -255,7 +269,9 @@ pub(super) fn find(trace: &Trace<'_>, after: Time) -> Vec<Race> {
             waits.iter().filter_map(|(held, waits)| Some((waits[kind]?, *held))).min()
         };
         races.extend(
-            (0..3).filter_map(best).map(|((_, wait), held)| Race { held, wait: wait + MARGIN }),
+            (0..Waits::default().len())
+                .filter_map(best)
+                .map(|((_, wait), held)| Race { held, wait: wait + MARGIN }),
         );
     }
     races.sort_by_key(|it| (trace.operations[it.held].commits.is_empty(), it.held));
@@ -307,7 +323,7 @@ fn at_occurrences(
     application: &Application,
     survey: &Survey,
     fault: &Fault,
-    choose: impl Fn([Option<(Rivalry, Duration)>; 3]) -> Option<(Rivalry, Duration)>,
+    choose: impl Fn(Waits) -> Option<(Rivalry, Duration)>,
 ) -> Vec<(Rivalry, Fault)> {
     let trace = survey.trace(&survey.history);
     let finder = Finder::new(&trace);
@@ -324,8 +340,7 @@ fn at_occurrences(
 
 /// The nearest race at each occurrence of the step of a fault.
 pub(super) fn repetitions(application: &Application, survey: &Survey, fault: &Fault) -> Vec<Fault> {
-    let nearest =
-        |all: [Option<(Rivalry, Duration)>; 3]| all.into_iter().flatten().min_by_key(|it| it.1);
+    let nearest = |all: Waits| all.into_iter().flatten().min_by_key(|it| it.1);
     at_occurrences(application, survey, fault, nearest).into_iter().map(|it| it.1).collect()
 }
 

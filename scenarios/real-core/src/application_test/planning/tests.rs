@@ -181,6 +181,24 @@ fn the_sale_of_the_last_item_is_preferred_to_a_nearer_race() {
 }
 
 #[test]
+fn a_second_lock_waits_for_a_rival_that_takes_both_in_the_opposite_order() {
+    let second_updates = |last: [u32; 2]| {
+        let mut script = Script::default();
+        for (worker, rows, pause) in [(0, [1, 3], 10), (1, [1, 2], 700), (0, last, 0)] {
+            script.worker = worker;
+            script.sql("BEGIN", "BEGIN+");
+            for row in rows {
+                script.sql(&format!("UPDATE a SET n = {pause} WHERE id = {row}"), "UPDATE 1+");
+            }
+            script.sql("COMMIT", "COMMIT");
+            script.sleep(pause);
+        }
+        held(&script).iter().filter(|it| it.0.ends_with("id = 2") && it.1 > 700).count()
+    };
+    assert_eq!([[2, 1], [1, 2]].map(second_updates), [1, 0]);
+}
+
+#[test]
 fn a_race_does_not_outlast_the_lease_of_its_worker() {
     let mut script = Script::default();
     script.redis("SET lock 1 NX PX 2000", "+OK");

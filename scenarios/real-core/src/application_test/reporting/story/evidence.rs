@@ -180,6 +180,7 @@ impl<'a> Runs<'a> {
         }
         self.surroundings(has_duplicate, &mut picks);
         self.reactions(&mut picks);
+        self.repetitions(&mut picks);
         if !self.is_compared && !has_duplicate {
             self.ending(&mut picks);
         }
@@ -265,6 +266,18 @@ impl<'a> Runs<'a> {
             picks.extend(
                 self.positions(index, is_reaction).next().map(|it| Pick::step(Tier::Context, it)),
             );
+        }
+    }
+
+    /// The next request of the same kind after a write whose reply was lost. It may repeat that write.
+    fn repetitions(&self, picks: &mut Vec<Pick<'a>>) {
+        let is_lost = |it: &Step| {
+            it.is_write && it.reply.as_ref().is_some_and(|reply| reply.arrived.is_none())
+        };
+        for index in self.positions(0, is_lost) {
+            let lost = &self.steps[index];
+            let next = self.positions(index + 1, |it| it.kind == lost.kind).next();
+            picks.extend(next.map(|it| Pick::step(Tier::Cause, it)));
         }
     }
 

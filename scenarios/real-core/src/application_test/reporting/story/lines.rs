@@ -21,6 +21,9 @@ const NEW: &str = "not seen without faults";
 /// A message that takes longer than this is shown with both of its times.
 const SLOW: Duration = Duration::from_millis(60);
 
+/// No message takes longer than this without a fault.
+const LATENCY: Duration = Duration::from_millis(3);
+
 /// Every message, line of output and event of a run.
 pub(crate) fn trace(application: &Application, history: &History) -> Vec<StoryLine> {
     let line = |(at, entry): &(Time, Entry)| {
@@ -71,9 +74,10 @@ struct Writer<'a> {
 
 /// What has happened to a message, if that is unusual.
 fn fate(part: &Part) -> Option<String> {
+    let usual = if part.has_fault { LATENCY } else { SLOW };
     match part.arrived {
         None => Some("lost".to_owned()),
-        Some(at) => (at.since(part.sent) > SLOW).then(|| format!("delayed until {at}")),
+        Some(at) => (at.since(part.sent) > usual).then(|| format!("delayed until {at}")),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Shows the two sides of a race, and the two holders of a lock.
 
-use super::evidence::{Pick, Runs, Tier};
+use super::evidence::{FEW, Pick, Runs, Tier};
 use super::steps::Step;
 use crate::application_test::observation::{Anomaly, Operation, anomalies};
 use crate::application_test::running::{Fault, History};
@@ -35,6 +35,16 @@ impl<'a> Runs<'a> {
         all
     }
 
+    /// The requests that follow a refusal on one side of a race, from a position on. They are often a faulty retry.
+    fn reaction(&self, side: &[usize], from: usize) -> Vec<usize> {
+        let refused = side.iter().copied().filter(|it| *it >= from && self.steps[*it].is_denied);
+        let Some(refused) = refused.filter(|it| self.steps[*it].is_write).min() else {
+            return Vec::new();
+        };
+        let is_own = |it: &Step| it.slot == self.steps[refused].slot && it.is_exchange();
+        self.positions(refused + 1, is_own).take(FEW).collect()
+    }
+
     /// Shows the request that a race holds back, and the rival that uses its data meanwhile. Returns false if there is none.
     pub(super) fn race(&self, fault: &Fault, picks: &mut Vec<Pick<'a>>) -> bool {
         let is_held = |it: &Step| {
@@ -55,8 +65,8 @@ impl<'a> Runs<'a> {
         if !ours.iter().any(is_read) {
             ours.extend((0..held).rev().find(is_read));
         }
-        let meanwhile =
-            (held + 1..self.steps.len()).take_while(|it| self.steps[*it].at < fault.end());
+        let end = own.asked.as_ref().map_or(fault.end(), |it| it.arrived);
+        let meanwhile = (held + 1..self.steps.len()).take_while(|it| self.steps[*it].at < end);
         let rivals = meanwhile
             .filter_map(|it| Some((it, self.operation(it)?)))
             .filter(|it| it.1.route.connection != own.route.connection);
@@ -83,11 +93,12 @@ impl<'a> Runs<'a> {
             return false;
         };
         let notes = [
-            "this request of connection A is held back".to_owned(),
+            "the request of connection A takes effect only now".to_owned(),
             format!("meanwhile, connection B uses `{shared}`, on which A relies"),
         ];
         picks.extend(Pick::pair([held, rival], notes));
-        for (side, label) in [(ours, 'A'), (self.side(rival, theirs, false), 'B')] {
+        for (mut side, label) in [(ours, 'A'), (self.side(rival, theirs, false), 'B')] {
+            side.extend(self.reaction(&side, held));
             picks.extend(
                 side.into_iter()
                     .map(|it| Pick { connection: Some(label), ..Pick::step(Tier::Decisive, it) }),

@@ -41,7 +41,7 @@ pub(super) struct Step {
     pub(super) text: String,
     pub(super) request: Option<Part>,
     pub(super) reply: Option<Part>,
-    /// The most important operation of an exchange.
+    /// The most important operation of an exchange, with the resources of the others.
     pub(super) operation: Option<Operation>,
     /// The text or the request without its values, and the same with the reply. They are empty for
     /// an exchange that says nothing about the application.
@@ -186,7 +186,9 @@ impl Builder<'_> {
             step.outcome =
                 format!("{} {:?}", step.kind, main.status.filter(|_| step.reply.is_some()));
         }
-        Some(Step { operation: Some(main.clone()), ..step })
+        let mut operation = main.clone();
+        operation.commits.extend(all.iter().map(|it| Arc::clone(&it.request)));
+        Some(Step { operation: Some(operation), ..step })
     }
 }
 
