@@ -20,7 +20,7 @@ pub(super) fn app(project: &Project) -> serde_json::Value {
     toml::from_str(&project.read("shop/app.toml")).unwrap()
 }
 
-/// CI installs every program that a test needs, apart from the servers that only `.ci/extended` runs.
+/// CI installs every program that a test needs.
 pub(super) fn skip(why: &str) {
     assert!(std::env::var_os("CI").is_none(), "CI must run this test, but {why}");
     eprintln!("skipped, because {why}");
@@ -33,11 +33,7 @@ pub(super) fn add_invariant(project: &Project, check: &str) {
 
 pub(super) fn is_installed(server: &str) -> bool {
     let why_not = locklab::scenarios::real::recipe(server).unwrap().why_not();
-    match &why_not {
-        Some(why) if ["redis", "postgres"].contains(&server) => skip(&format!("{server} is {why}")),
-        Some(why) => eprintln!("skipped, because {server} is {why}"),
-        None => {}
-    }
+    why_not.iter().for_each(|why| skip(&format!("{server} is {why}")));
     why_not.is_none()
 }
 

@@ -109,39 +109,45 @@ fn the_standard_cases_restart_a_server_while_the_workers_are_blocked_in_it() {
     }
 }
 
-#[test]
-fn a_durable_server_keeps_an_acknowledged_write_over_a_power_loss() {
-    let sql = |client: &str| {
-        ["CREATE TABLE t (id int)", "INSERT INTO t VALUES (1)", "SELECT id FROM t"]
-            .map(|statement| format!("{client} '{statement}'"))
-    };
-    let redis = ["PING", "SET t 1", "GET t"].map(|it| format!("redis-cli -e -h redis {it}"));
-    for (server, [create, write, read], code) in [
-        ("postgres", sql("psql -Atc"), 0),
-        ("mariadb", sql("mariadb -h mariadb -u root mysql -Ne"), 0),
-        ("mysql", sql("mysql -h mysql -u root app -Ne"), 0),
-        ("redis-synced", redis.clone(), 0),
-        ("redis", redis, 1),
-    ] {
-        if !super::projects::is_installed(server) {
-            continue;
-        }
-        let keys = format!("servers = ['{server}']\nsetup = {create:?}\n");
-        let work = format!("{write} && touch $SHARED_DIR/written; {read}");
-        let check = format!("{read} | grep -qx 1 || test ! -e $SHARED_DIR/written");
-        let [work, check] = [work, check].map(|it| format!("{it:?}"));
-        let project =
-            Project::new(&[("\n", &keys), (WORK, &work), (CHECK, &check), super::NO_RETRY]);
-        let peer = server.trim_end_matches("-synced");
-        let request = if peer == "redis" { "GET t" } else { "SELECT id FROM t" };
-        let case = format!(
-            "application = 'shop'\nsettle = '10s'\nrecovery = '1s'
+/// Cuts the power of a server after a write. The commands prepare it, write and read.
+fn lose_power(server: &str, [create, write, read]: [String; 3], code: i32) {
+    let keys = format!("servers = ['{server}']\nsetup = {create:?}\n");
+    let work = format!("{write} && touch $SHARED_DIR/written; {read}");
+    let check = format!("{read} | grep -qx 1 || test ! -e $SHARED_DIR/written");
+    let [work, check] = [work, check].map(|it| format!("{it:?}"));
+    let project = Project::new(&[("\n", &keys), (WORK, &work), (CHECK, &check), super::NO_RETRY]);
+    let peer = server.trim_end_matches("-synced");
+    let request = if peer == "redis" { "GET t" } else { "SELECT id FROM t" };
+    let case = format!(
+        "application = 'shop'\nsettle = '10s'\nrecovery = '1s'
             [[fault]]\nworker = 'worker-1'\npeer = '{peer}'\nrequest = '{request}'\nnear = '0s'
             crash = {{ for = '1ms', power_loss = true, target = 'leader' }}"
-        );
-        project.write("loss.toml", &case);
-        project.expect("run loss.toml --adapter shop", code, &["loses power"]);
+    );
+    project.write("loss.toml", &case);
+    project.expect("run loss.toml --adapter shop", code, &["loses power"]);
+}
+
+fn sql(client: &str) -> [String; 3] {
+    ["CREATE TABLE t (id int)", "INSERT INTO t VALUES (1)", "SELECT id FROM t"]
+        .map(|statement| format!("{client} '{statement}'"))
+}
+
+#[test]
+fn a_durable_server_keeps_an_acknowledged_write_over_a_power_loss() {
+    if !["postgres", "redis"].into_iter().all(super::projects::is_installed) {
+        return;
     }
+    let redis = ["PING", "SET t 1", "GET t"].map(|it| format!("redis-cli -e -h redis {it}"));
+    lose_power("postgres", sql("psql -Atc"), 0);
+    lose_power("redis-synced", redis.clone(), 0);
+    lose_power("redis", redis, 1);
+}
+
+#[test]
+#[ignore = "needs MariaDB and MySQL; .ci/steps/rabbitmq-mysql.sh runs it"]
+fn innodb_keeps_an_acknowledged_write_over_a_power_loss() {
+    lose_power("mariadb", sql("mariadb -h mariadb -u root mysql -Ne"), 0);
+    lose_power("mysql", sql("mysql -h mysql -u root app -Ne"), 0);
 }
 
 #[test]

@@ -93,7 +93,10 @@ impl<'a> Runs<'a> {
             return false;
         };
         let notes = [
-            "the request of connection A takes effect only now".to_owned(),
+            match self.steps[held].reply {
+                Some(_) => "the request of connection A takes effect only now".to_owned(),
+                None => "this request of connection A is held back".to_owned(),
+            },
             format!("meanwhile, connection B uses `{shared}`, on which A relies"),
         ];
         picks.extend(Pick::pair([held, rival], notes));
