@@ -101,6 +101,23 @@ fn a_job_that_runs_again_when_its_long_claim_expires_is_found() {
 }
 
 #[test]
+fn work_may_wait_for_a_rare_claim_to_expire_but_must_then_resume() {
+    if !is_installed("redis") {
+        return;
+    }
+    let test = |job: &str, code| {
+        let script = format!(
+            "for ttl in 5 6 7; do r setex cache $ttl 1; done
+            until [ $(r exists done) = 1 ]; do [ \"$(r set claim 1 nx ex 400)\" ] && {job}; sleep 50; done"
+        );
+        let project = on_redis("", &script, "[ $(r exists done) = 1 ]");
+        project.expect("test shop --jobs 1 --first --faults crash --runs 16", code, &[]);
+    };
+    test("r set done 1", 0);
+    test("[ $(r incr attempts) = 1 ] && r set done 1", 1);
+}
+
+#[test]
 fn recovery_code_gets_a_fault_of_its_own() {
     // Only a restarted worker refunds and charges again, and a crash between the two loses the payment.
     let test = |marks_refund: &str, code| {

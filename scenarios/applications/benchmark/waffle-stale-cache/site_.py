@@ -10,6 +10,8 @@ settings.configure(
     ROOT_URLCONF=__name__,
     ALLOWED_HOSTS=["*"],
     SECRET_KEY="test",
+    # This Django's error report loops forever on the cyclic causes of django-redis's exceptions.
+    LOGGING_CONFIG=None,
     INSTALLED_APPS=["django.contrib.contenttypes", "django.contrib.auth", "waffle"],
     DATABASES={
         "default": {

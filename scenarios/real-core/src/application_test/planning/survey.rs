@@ -27,6 +27,9 @@ const MAGNITUDES: [Ticks; 4] = [35 * SECOND, 3 * SECOND, 320 * SECOND, 300];
 /// Not every run waits for a longer lease, which is more often that of a cache than that of a lock.
 pub(super) const USUAL_LEASE: Ticks = 120 * SECOND;
 
+/// Work may wait for a claim of up to this length that a fault has left behind. A longer one marks work as done.
+const LONGEST_CLAIM: Ticks = 1800 * SECOND;
+
 const MAX_TIMEOUTS: usize = 3;
 const MIN_SETTLE: Ticks = 3 * SECOND;
 const MIN_RECOVERY: Ticks = 60 * SECOND;
@@ -136,6 +139,12 @@ fn leases(history: &History) -> Vec<Ticks> {
     leases
 }
 
+/// The leases of the claims that were granted, however rare they are.
+fn claims(history: &History) -> impl Iterator<Item = Ticks> {
+    let grants = changes(history).filter(|it| it.request.is_claim && !it.is_denied());
+    grants.flat_map(|it| &it.request.leases).map(|it| ticks(*it)).filter(|it| *it <= LONGEST_CLAIM)
+}
+
 /// The sizes of faults. After a lease has expired, another worker needs time to take over and to do its work.
 fn sizes(leases: &[Ticks], pace: Ticks) -> Vec<Ticks> {
     let beyond = |lease: &Ticks| lease + lease / 4 + 2 * pace;
@@ -232,7 +241,7 @@ impl Survey {
         let pace = if period > LONG_PERIOD { pace } else { period };
         let leases = leases(&history);
         let lease = leases.first().copied().filter(|it| *it <= USUAL_LEASE);
-        let longest = leases.iter().copied().max().unwrap_or(ASSUMED_LEASE);
+        let longest = leases.iter().copied().chain(claims(&history)).max().unwrap_or(ASSUMED_LEASE);
         // Work that comes to an end is run to its end.
         let last = times.last().copied().unwrap_or_default();
         history.has_work_left &= history.end.since(last) <= duration(2 * period + SECOND);
