@@ -134,6 +134,15 @@ pub trait Environment {
     }
 }
 
+/// What a request may do to the data of its server.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Effect {
+    Change,
+    Read,
+    /// It only manages the connection.
+    Chatter,
+}
+
 /// One write between a client and a server.
 #[derive(Clone, Debug, Default)]
 pub struct Transmission {
@@ -146,6 +155,8 @@ pub struct Transmission {
     pub arrived: Option<Time>,
     /// The decoded message, with all its arguments.
     pub text: String,
+    /// The effect that a server's write reports. It is `None` for an error or a preparation.
+    pub effect: Option<Effect>,
     /// The lines of the library that sent it, if its adapter's kit was asked for them.
     pub source: Option<String>,
 }

@@ -7,7 +7,6 @@
 pub(crate) mod artifact;
 pub(crate) mod budget;
 pub(crate) mod case_file;
-pub(crate) mod effect;
 pub(crate) mod fault;
 pub(crate) mod findings;
 pub(crate) mod injector;

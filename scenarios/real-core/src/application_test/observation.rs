@@ -1,17 +1,12 @@
 //! Turns the bytes of a run into operations, and operations into the steps of a program.
 
-mod durations;
-mod fields;
 mod focus;
 mod locks;
 mod message;
 mod operation;
 mod recorder;
-mod redis;
-mod request;
 #[cfg(test)]
 pub(super) mod script;
-mod sql;
 #[cfg(test)]
 mod tests;
 mod vocabulary;

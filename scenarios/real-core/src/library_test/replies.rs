@@ -5,9 +5,8 @@
 
 use super::boundaries::{Baseline, boundaries, undisturbed};
 use super::case::Phase;
-use super::history::{Entry, History, Message};
-use crate::campaign::effect::{Effect, effect, is_error};
-use crate::virtual_time::wire::CONTROL;
+use super::history::{Entry, History, MessageKind};
+use locklab_host::environment::Effect;
 
 /// How many replies of a phase are chosen besides the last.
 pub(super) const FIRST_REPLIES: usize = 2;
@@ -17,29 +16,35 @@ pub(super) fn replies(baselines: &[(Baseline, History)], phase: Phase) -> Vec<u3
     let Some(history) = undisturbed(baselines, phase) else { return Vec::new() };
     let record = &history.records[0];
     let logged = record.messages.iter().zip(&record.logged_at);
-    let messages = logged.filter_map(|(kind, position)| match &history.log[*position].1 {
-        Entry::Message(message) if kind.phase == phase => Some(message),
-        _ => None,
-    });
+    let logged = logged.filter(|(kind, _)| kind.phase == phase && !kind.is_request);
+    let replies = Vec::from_iter(logged.map(|(kind, at)| (*kind, reported_effect(history, *at))));
     let candidates = boundaries(&record.messages, phase, false).into_iter().map(|(nth, _)| nth);
-    choose(candidates.collect(), &effects(&Vec::from_iter(messages)))
+    choose(candidates.collect(), &effects(&replies))
+}
+
+/// The effect that the reply at a position of the log reports.
+fn reported_effect(history: &History, position: usize) -> Option<Effect> {
+    let identify = |(at, entry): &(_, Entry)| match entry {
+        Entry::Message(it) => Some((it.client, it.server, it.is_request, it.sent, Some(*at))),
+        _ => None,
+    };
+    let reply = identify(&history.log[position])?;
+    let earlier = history.log[..position].iter().filter(|it| identify(it) == Some(reply)).count();
+    let traffic = history.traffic.iter();
+    traffic
+        .filter(|it| (it.client, it.server, it.is_request, it.sent, it.arrived) == reply)
+        .nth(earlier)?
+        .effect
 }
 
 /// The effect of each reply, or `None` if its exchange only prepares for another one.
-fn effects(messages: &[&Message]) -> Vec<Option<Effect>> {
-    let replies = messages.iter().enumerate().filter(|(_, message)| !message.is_request);
-    let effect_of = |(position, reply): (usize, &&Message)| {
-        let is_asked = |it: &&&Message| it.is_request && it.server == reply.server;
-        let request = messages[..position].iter().rfind(is_asked).map_or("", |it| &it.text);
-        let sent = messages.iter().filter(is_asked).filter(|it| it.text == request).count();
-        match effect(request, &reply.text) {
-            _ if reply.text == CONTROL || is_error(&reply.text) => None,
-            // A heartbeat renews a session.
-            Effect::Chatter => (sent > 1).then_some(Effect::Change),
-            effect => Some(effect),
-        }
+fn effects(replies: &[(MessageKind, Option<Effect>)]) -> Vec<Option<Effect>> {
+    let effect = |reply: &(MessageKind, Option<Effect>)| match reply.1? {
+        // Chatter that recurs is a heartbeat, which renews a session.
+        Effect::Chatter => replies.iter().filter(|it| *it == reply).nth(1).map(|_| Effect::Change),
+        effect => Some(effect),
     };
-    replies.map(effect_of).collect()
+    replies.iter().map(effect).collect()
 }
 
 fn choose(mut candidates: Vec<u32>, effects: &[Option<Effect>]) -> Vec<u32> {
@@ -57,37 +62,30 @@ fn choose(mut candidates: Vec<u32>, effects: &[Option<Effect>]) -> Vec<u32> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use locklab_protocols::time::Time;
 
-    const RENEWAL: (&str, &str) = ("EVALSHA 12ab 1 L1 7 2000", "1");
+    /// The shape of a reply, and the effect that it reports.
+    type Reply = (u64, Option<Effect>);
 
-    fn chosen(exchanges: &[(&str, &str)]) -> Vec<u32> {
-        let message = |text: &str, is_request| Message {
-            client: 0,
-            server: 0,
-            is_request,
-            sent: Time::ZERO,
-            text: text.to_owned(),
-        };
-        let pairs = exchanges.iter().map(|it| [message(it.0, true), message(it.1, false)]);
-        let messages = Vec::from_iter(pairs.flatten());
-        choose((1..=exchanges.len() as u32).collect(), &effects(&Vec::from_iter(&messages)))
+    const RENEWAL: Reply = (1, Some(Effect::Change));
+    const CHATTER: Reply = (2, Some(Effect::Chatter));
+
+    fn chosen(replies: &[Reply]) -> Vec<u32> {
+        let kind = |shape| MessageKind { phase: Phase::Hold, is_request: false, shape };
+        let replies = Vec::from_iter(replies.iter().map(|it| (kind(it.0), it.1)));
+        choose((1..=replies.len() as u32).collect(), &effects(&replies))
     }
 
     #[test]
     fn loading_a_script_or_preparing_a_statement_is_skipped() {
-        let load = [(RENEWAL.0, "(error) NOSCRIPT No matching script"), ("SCRIPT LOAD x", "12ab")];
-        assert_eq!(chosen(&[&load[..], &[RENEWAL; 4]].concat()), [3, 4, 6]);
-        let update = "UPDATE leases SET until = $1";
-        let prepared = [(update, CONTROL), (update, "UPDATE 1")];
-        assert_eq!(chosen(&[prepared; 3].concat()), [2, 4, 6]);
+        assert_eq!(chosen(&[&[(0, None), CHATTER], &[RENEWAL; 4][..]].concat()), [3, 4, 6]);
+        assert_eq!(chosen(&[[(0, None), RENEWAL]; 3].concat()), [2, 4, 6]);
     }
 
     #[test]
     fn reads_and_heartbeats_are_kept_but_do_not_hide_a_change() {
-        let read = ("GET L1", "7");
+        let [read, other] = [3, 4].map(|shape| (shape, Some(Effect::Read)));
         assert_eq!(chosen(&[read, RENEWAL, RENEWAL, read]), [1, 2, 4]);
-        assert_eq!(chosen(&[read, ("PTTL L1", "9"), RENEWAL, RENEWAL, read]), [1, 3, 5]);
-        assert_eq!(chosen(&[("ping", "pong"); 4]), [1, 2, 4]);
+        assert_eq!(chosen(&[read, other, RENEWAL, RENEWAL, read]), [1, 3, 5]);
+        assert_eq!(chosen(&[CHATTER; 4]), [1, 2, 4]);
     }
 }

@@ -1,6 +1,6 @@
 //! Collects what programs print and send, for error messages and traces.
 
-use super::wire::{Decoder, Scripts, Sender, brief, single_line};
+use super::wire::{Decoder, Effects, Scripts, Sender, brief, line, single_line};
 use crate::adapter_process::last_lines;
 use crate::site::cache_directory;
 use locklab_host::environment::Transmission;
@@ -91,7 +91,7 @@ impl Log {
 /// What is known about the connections of a world. A fork needs it to go on decoding them.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Connections {
-    decoders: BTreeMap<ConnectionId, Decoder>,
+    decoders: BTreeMap<ConnectionId, (Decoder, Effects)>,
     scripts: Scripts,
     /// The writes that have not arrived, by connection and by whether they go to the server.
     in_flight: BTreeMap<(ConnectionId, bool), VecDeque<InFlight>>,
@@ -172,8 +172,9 @@ impl Tracer {
         let Some(ends) = self.ends(write) else { return };
         let (Connections { decoders, scripts, in_flight }, sent) =
             (&mut self.connections, write.sent);
-        let decoder = decoders.entry(write.connection).or_default();
-        let text = decoder.render(sender(write), &write.bytes, scripts);
+        let (decoder, effects) = decoders.entry(write.connection).or_default();
+        let pieces = decoder.decode(sender(write), &write.bytes, scripts);
+        let text = line(pieces.iter().map(|it| &*it.text));
         let parties = match ends {
             (NodeId::Client(client), NodeId::Server(server)) => Some((client, server, true)),
             (NodeId::Server(server), NodeId::Client(client)) => Some((client, server, false)),
@@ -192,6 +193,7 @@ impl Tracer {
             sent,
             arrived: None,
             text,
+            effect: effects.of(sender(write), pieces),
             source: source.map(|(_, lines)| lines.clone()),
         }));
     }

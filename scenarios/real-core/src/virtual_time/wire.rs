@@ -5,6 +5,7 @@
 //! printable parts.
 
 mod amqp;
+mod effects;
 mod etcd;
 pub(crate) mod frame;
 mod http;
@@ -16,10 +17,12 @@ mod nats;
 mod postgres;
 mod reader;
 mod redis;
+pub(crate) mod request;
 #[cfg(test)]
 pub(crate) mod tests;
 mod zookeeper;
 
+pub(super) use effects::Effects;
 pub(crate) use redis::Scripts;
 
 use frame::{Call, Frame, Status};

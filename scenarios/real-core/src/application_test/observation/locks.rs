@@ -4,8 +4,8 @@
 //! without a release therefore shows that the session has ended, whether or not its worker has noticed.
 
 use super::operation::Operation;
-use super::request::SessionLock;
 use crate::virtual_time::wire::frame::Status;
+use crate::virtual_time::wire::request::SessionLock;
 use std::collections::BTreeMap;
 
 /// Two operations on one lock, by their positions. The first is a grant.

@@ -1,8 +1,8 @@
 //! A request with its reply, however many writes each took.
 
 use super::message::{Message, Party, Route};
-use super::request::{Access, EmptyReply, Request};
 use crate::virtual_time::wire::frame::{Effect, Status};
+use crate::virtual_time::wire::request::{Access, EmptyReply, Request};
 use locklab_protocols::time::Time;
 use std::sync::Arc;
 

@@ -2,9 +2,8 @@
 
 use super::message::{Message, Route, reply_label, request_label};
 use super::operation::Operation;
-use super::request::{EmptyReply, Request};
-use super::sql::Prepared;
 use crate::virtual_time::wire::frame::{Effect, Frame, Status};
+use crate::virtual_time::wire::request::{Prepared, Request};
 use crate::virtual_time::wire::{self, Decoder, OPAQUE, Scripts, Sender};
 use locklab_protocols::time::Time;
 use locklab_virtual_time::ConnectionId;
@@ -185,11 +184,7 @@ impl Recorder {
         let operation = self.operations.get_mut(index)?;
         (operation.status, operation.texts[1], connection.answered) =
             (Some(status), text, Some(number));
-        let is_void = status == Status::Failed
-            || status == Status::Empty && operation.request.empty_reply == EmptyReply::Unchanged;
-        if is_void {
-            operation.effect = operation.effect.max(Effect::Read);
-        }
+        operation.effect = operation.request.effect_given(status);
         if is_in_transaction {
             let (first, changes) = connection.transaction.get_or_insert((number, Vec::new()));
             changes.extend(

@@ -4,9 +4,9 @@
 //! and data if it changes from job to job. A value is a name only if it is one of a few states.
 
 use super::operation::Operation;
-use super::request::{EmptyReply, Request};
 use crate::secrets;
 use crate::virtual_time::wire::frame::{Effect, Status};
+use crate::virtual_time::wire::request::{EmptyReply, Request};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What separates the parts of a key or a path.

@@ -1,15 +1,8 @@
 //! What a message means, as data. The text of a message is only for display.
 
-use std::time::Duration;
+pub(crate) use locklab_host::environment::Effect;
 
-/// What a request may do to the data of its server.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Effect {
-    Change,
-    Read,
-    /// It only manages the connection.
-    Chatter,
-}
+use std::time::Duration;
 
 /// How a server has answered.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

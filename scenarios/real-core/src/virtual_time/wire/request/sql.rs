@@ -2,7 +2,7 @@
 //! as procedural blocks, but the tables of a statement always follow the same few keywords.
 
 use super::durations;
-use super::request::{Access, EmptyReply, Request, SessionLock};
+use super::{Access, EmptyReply, Request, SessionLock};
 use crate::virtual_time::wire::frame::{Dialect, Effect, Statement};
 use sqlparser::dialect::{MySqlDialect, PostgreSqlDialect};
 use sqlparser::keywords::Keyword as K;
@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The statements that a connection has named with `PREPARE`.
-pub(super) type Prepared = BTreeMap<String, Vec<Term>>;
+pub(crate) type Prepared = BTreeMap<String, Vec<Term>>;
 
 /// The resource that stands for all advisory and named locks.
 const LOCK: &str = "(lock)";
@@ -25,7 +25,7 @@ const HARMLESS: [&str; 22] = [
 ];
 
 #[derive(Clone, PartialEq, Debug)]
-pub(super) enum Term {
+pub(crate) enum Term {
     /// In lower case.
     Word(String, K),
     Value(String),

@@ -1,7 +1,13 @@
 //! The meaning of a request, in the same terms for every protocol.
 
-use super::{fields, redis, sql};
-use crate::virtual_time::wire::frame::{Call, Effect};
+mod durations;
+mod fields;
+mod redis;
+mod sql;
+
+pub(crate) use sql::Prepared;
+
+use super::frame::{Call, Effect, Status};
 use std::time::Duration;
 
 const UNDECODED: &str = "(undecoded)";
@@ -56,7 +62,7 @@ pub(crate) struct Request {
 }
 
 impl Request {
-    pub(super) fn new(verb: &str, effect: Effect) -> Self {
+    pub(crate) fn new(verb: &str, effect: Effect) -> Self {
         Self {
             verb: verb.to_owned(),
             program: String::new(),
@@ -77,7 +83,7 @@ impl Request {
     }
 
     /// `now` is the time since 1970, with which deadlines are compared.
-    pub(super) fn of(call: Call, now: Duration, prepared: &mut sql::Prepared) -> Self {
+    pub(crate) fn of(call: Call, now: Duration, prepared: &mut Prepared) -> Self {
         let mut request = match call {
             Call::Sql(dialect, statements) => sql::request(dialect, &statements, now, prepared),
             Call::Redis(words, script) => redis::request(&words, script.as_deref(), now),
@@ -96,12 +102,19 @@ impl Request {
         Self { digest, ..request }
     }
 
+    /// Its effect, unless the reply shows that it has changed nothing.
+    pub(crate) fn effect_given(&self, status: Status) -> Effect {
+        let is_void = status == Status::Failed
+            || status == Status::Empty && self.empty_reply == EmptyReply::Unchanged;
+        if is_void { self.effect.max(Effect::Read) } else { self.effect }
+    }
+
     pub(crate) fn is_undecoded(&self) -> bool {
         self.verb == UNDECODED
     }
 
     /// Adds something that it reads, or writes if it is a change.
-    pub(super) fn add_resource(&mut self, name: String) {
+    fn add_resource(&mut self, name: String) {
         self.accesses.push(Access { name, is_write: self.effect == Effect::Change });
     }
 }

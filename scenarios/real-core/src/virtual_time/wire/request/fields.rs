@@ -1,7 +1,7 @@
 //! Interprets the requests that consist of a verb, resources and named fields.
 
 use super::durations::{self, MILLISECOND, SECOND};
-use super::request::{EmptyReply, Request};
+use super::{EmptyReply, Request};
 use crate::virtual_time::wire::frame::{Command, Effect};
 use serde_json::Value;
 use std::time::Duration;

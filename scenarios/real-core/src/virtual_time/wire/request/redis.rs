@@ -1,7 +1,7 @@
 //! Interprets the commands of Redis, with its own table of them.
 
 use super::durations::{self, MILLISECOND, SECOND};
-use super::request::{EmptyReply, Request};
+use super::{EmptyReply, Request};
 use crate::virtual_time::wire::frame::Effect;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
