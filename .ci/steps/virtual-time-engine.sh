@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Lints the engine's C code, and repeats its tests as an ordinary user if `cargo test` ran as root.
+# Lints the engine's C code, compares the engine with real disks and networks, and repeats its tests as an ordinary user. Needs root.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
@@ -9,15 +9,17 @@ need cppcheck cppcheck
 cppcheck --quiet --error-exitcode=1 --enable=warning,portability --inline-suppr \
     sim/virtual-time/shim sim/virtual-time/tests/guests
 
-if [ "$(id -u)" = 0 ]; then
-    tests=$(cargo test --locked --profile "${PROFILE:-dev}" --test engine --no-run 2>&1 |
-        sed -n 's/.*Executable .*(\(.*\))$/\1/p')
-    # The user may be unable to read the checkout.
-    scratch=$(mktemp -d)
-    trap 'rm -rf "$scratch"' EXIT
-    cp "$tests" "$scratch/tests"
-    chown nobody "$scratch"
-    cd "$scratch"
-    setpriv --reuid nobody --regid "$(id -g nobody)" --clear-groups \
-        env PATH=/usr/bin:/bin LOCKLAB_TEST_GUESTS="$scratch" ./tests --quiet
-fi
+need ip iproute2
+need mkfs.ext4 e2fsprogs
+tests=$(cargo test --locked --profile "${PROFILE:-dev}" --test engine --no-run 2>&1 |
+    sed -n 's/.*Executable .*(\(.*\))$/\1/p')
+"$tests" --quiet --ignored a_real_
+
+# The user may be unable to read the checkout.
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+cp "$tests" "$scratch/tests"
+chown nobody "$scratch"
+cd "$scratch"
+setpriv --reuid nobody --regid "$(id -g nobody)" --clear-groups \
+    env PATH=/usr/bin:/bin LOCKLAB_TEST_GUESTS="$scratch" ./tests --quiet

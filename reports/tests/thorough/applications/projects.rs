@@ -3,6 +3,7 @@
 use super::generated_builds::calls;
 use super::{CHECK, Project, WORK};
 use std::fs;
+use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 
 /// A project in `shop/` with these files, and no `app.toml`.
@@ -23,7 +24,9 @@ pub(super) fn app(project: &Project) -> serde_json::Value {
 /// CI installs every program that a test needs.
 pub(super) fn skip(why: &str) {
     assert!(std::env::var_os("CI").is_none(), "CI must run this test, but {why}");
-    eprintln!("skipped, because {why}");
+    // The test harness would hide the output of `eprintln!`.
+    let test = std::thread::current();
+    writeln!(std::io::stderr(), "SKIPPED {}, because {why}", test.name().unwrap()).unwrap();
 }
 
 pub(super) fn add_invariant(project: &Project, check: &str) {

@@ -2,7 +2,6 @@
 
 use crate::support::{Lab, guest, seeded, shell, two_nodes};
 use std::collections::BTreeSet;
-use std::io::Write;
 
 const SHOW: &str = "for f in *; do [ -d $f ] || echo -n $f= $(cat $f) ''; done";
 
@@ -60,13 +59,9 @@ fn real_survivor(script: &str) -> Option<String> {
 }
 
 #[test]
+#[ignore = "needs root; .ci/steps/virtual-time-engine.sh runs it"]
 fn a_real_file_system_keeps_the_same() {
-    if real_survivor(":").is_none() {
-        // The test harness would hide the output of `eprintln!`.
-        let needs = "root, `unshare`, `mkfs.ext4` and a loop device";
-        writeln!(std::io::stderr(), "SKIPPED on a real disk, which needs {needs}").ok();
-        return;
-    }
+    real_survivor(":").expect("this test needs root, `unshare`, `mkfs.ext4` and a loop device");
     for (script, expected) in CASES {
         // A `sync` by any other process would save everything.
         let real = (0..3).map(|_| real_survivor(script).unwrap()).find(|it| it == expected[0]);

@@ -82,46 +82,69 @@ const CONNECT: [Step; 3] = [
     Client("read", "server sees 10.1.0.2"),
 ];
 
-/// Performs the steps on a new connection, on virtual and on real hosts.
-fn on_both(test: &str, steps: &[Step]) {
-    let steps = [&CONNECT, steps].concat();
-    VirtualHosts::new().perform(&steps);
-    if let Some(mut real) = RealHosts::new(test) {
-        steps.into_iter().for_each(|step| real.perform(step));
-    }
+const ADDRESSES: &[Step] = &[
+    Client("address", "10.1.0.2"),
+    Client("connect 10.1.0.1 7001", "Connection refused"),
+    Client("connect 10.1.0.2 7000", "Connection refused"),
+    Client("connect 10.2.0.1 7000", "Network is unreachable"),
+];
+
+/// Retransmissions double their distance: one is at 1.7 s or earlier, and the next after 3 s.
+const PARTITION: &[Step] = &[
+    Partition,
+    Client("send", "sent"),
+    Wait(2.0),
+    Heal,
+    Client("read", "server sees 10.1.0.2"),
+    Client("elapsed 2.9", "yes"),
+];
+
+const CRASH: &[Step] = &[
+    Crash,
+    Client("read", "end of stream"),
+    Client("connect 10.1.0.1 7000", "Connection refused"),
+];
+
+const POWER_LOSS: &[Step] = &[
+    PowerOff,
+    Client("poll", "silent"),
+    Boot,
+    Client("poll", "silent"),
+    Client("send", "sent"),
+    Client("read", "Connection reset by peer"),
+];
+
+fn on_a_new_connection(steps: &[Step]) {
+    VirtualHosts::new().perform(&[&CONNECT, steps].concat());
 }
 
 #[test]
 fn each_host_has_its_own_address() {
-    on_both(
-        "addresses",
-        &[
-            Client("address", "10.1.0.2"),
-            Client("connect 10.1.0.1 7001", "Connection refused"),
-            Client("connect 10.1.0.2 7000", "Connection refused"),
-            Client("connect 10.2.0.1 7000", "Network is unreachable"),
-        ],
-    );
+    on_a_new_connection(ADDRESSES);
 }
 
 #[test]
 fn a_partition_lasts_until_the_next_retransmission() {
-    // Retransmissions double their distance: one is at 1.7 s or earlier, and the next after 3 s.
-    let reply = Client("read", "server sees 10.1.0.2");
-    let sent = Client("send", "sent");
-    on_both("partition", &[Partition, sent, Wait(2.0), Heal, reply, Client("elapsed 2.9", "yes")]);
+    on_a_new_connection(PARTITION);
 }
 
 #[test]
 fn a_crash_is_noticed_at_once() {
-    let refused = Client("connect 10.1.0.1 7000", "Connection refused");
-    on_both("crash", &[Crash, Client("read", "end of stream"), refused]);
+    on_a_new_connection(CRASH);
 }
 
 #[test]
 fn a_power_loss_is_noticed_only_by_sending_after_the_boot() {
-    let (silent, reset) = (Client("poll", "silent"), Client("read", "Connection reset by peer"));
-    on_both("power loss", &[PowerOff, silent, Boot, silent, Client("send", "sent"), reset]);
+    on_a_new_connection(POWER_LOSS);
+}
+
+#[test]
+#[ignore = "needs root; .ci/steps/virtual-time-engine.sh runs it"]
+fn a_real_network_behaves_the_same() {
+    for steps in [ADDRESSES, PARTITION, CRASH, POWER_LOSS] {
+        let mut hosts = RealHosts::new();
+        CONNECT.iter().chain(steps).for_each(|step| hosts.perform(*step));
+    }
 }
 
 /// Connects to a host and port, and expects a reply.

@@ -79,14 +79,9 @@ pub(crate) struct RealHosts {
 }
 
 impl RealHosts {
-    /// Returns `None`, and prints that `test` is skipped, if namespaces cannot be created.
-    pub(crate) fn new(test: &str) -> Option<Self> {
-        let Some((client_host, server_host)) = Host::new().zip(Host::new()) else {
-            // The test harness would hide the output of `eprintln!`.
-            let needs = "root, `unshare` and `ip`";
-            writeln!(std::io::stderr(), "SKIPPED on real hosts, which need {needs}: {test}").ok();
-            return None;
-        };
+    pub(crate) fn new() -> Self {
+        let hosts = Host::new().zip(Host::new());
+        let (client_host, server_host) = hosts.expect("this test needs root, `unshare` and `ip`");
         client_host.ip(&format!(
             "link add name eth0 type veth peer name eth0 netns {}",
             server_host.0.0.id()
@@ -94,7 +89,7 @@ impl RealHosts {
         let client = client_host.start(&["obey"]);
         let mut hosts = Self { client, server: None, client_host, server_host };
         hosts.perform(Step::Boot);
-        Some(hosts)
+        hosts
     }
 
     pub(crate) fn perform(&mut self, step: Step) {
