@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Checks that `locklab test`, without tuning, finds the bug of each application for the right reason, and passes its fixed form.
 # It prints a Markdown table, and takes about three CPU hours. Run it again to continue; another build of Locklab starts afresh.
+# It exits with 3 after an unexpected result.
 #
 #     run.sh [APPLICATION...]
 #
@@ -114,7 +115,7 @@ for name in "${names[@]}"; do
         esac
         [[ $result == ERROR ]] && columns='- | -' || columns=$(figures "$report")
         echo "| $name | $([[ $form == 0 ]] && echo buggy || echo fixed) | $result | $columns |"
-        [[ $result == found || $result == passed ]] || { failed=1 && echo "see $report.txt" >&2; }
+        [[ $result == found || $result == passed ]] || { failed=3 && echo "see $report.txt" >&2; }
     done
 done
 exit "$failed"

@@ -2,7 +2,7 @@
 """Runs `locklab test` on the clusters of clusters.toml until it has saved each published result.
 
 Prints the time to each result, and replays it. A cluster that has finished is skipped, so an
-interrupted campaign resumes. Exits with 1 if a result is missed or does not replay.
+interrupted campaign resumes. Exits with 3 if a result is missed or does not replay.
 """
 
 import argparse
@@ -97,7 +97,7 @@ def main() -> int:
             outcome = json.loads(results.read_text()).get(name, "MISSED")
             failed |= not outcome.endswith(" s")
             print(f"| {cluster['name']} | {name} | {outcome} |", flush=True)
-    return 1 if failed else 0
+    return 3 if failed else 0
 
 
 if __name__ == "__main__":

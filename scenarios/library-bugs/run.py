@@ -4,7 +4,7 @@
 Outside the blind group, a case ends once its known bug is found.
 A case that already has a result for the same limits is skipped, so an interrupted campaign resumes.
 The CPU time of a case excludes its installation, and is meaningful on a shared machine too.
-Exits with 1 if a result differs from the expected one. Needs Python 3.11.
+Exits with 3 if a result differs from the expected one. Needs Python 3.11.
 """
 
 import argparse
@@ -211,8 +211,8 @@ def is_tolerated(finding: Case, names: list[str]) -> bool:
     return all(any({*name.split(", ")} <= {*parts} for name in names) for parts in signatures)
 
 
-def evaluate(case: Case, report: Case) -> tuple[bool, str]:
-    """Returns whether the report is as expected, and its columns of the table."""
+def evaluate(case: Case, report: Case) -> tuple[str, str]:
+    """Returns the result of a case, and the other columns of its row."""
     findings = {"-".join([it["guarantee"], *it["faults"]]): it for it in report["findings"]}
     runs = report["suite"]["done"] + report["boundaries"]["done"] + report["search_runs"]
     expected = case.get("expect", [])
@@ -222,13 +222,18 @@ def evaluate(case: Case, report: Case) -> tuple[bool, str]:
         sys.exit(f"{case['name']}: `tolerate` names a whole guarantee; list a signature instead")
     others = [it for it in findings.values() if not is_tolerated(it, tolerated)]
     is_complete = report["suite"]["done"] == report["suite"]["planned"]
-    is_expected = bool(found) if expected else is_complete and not others
+    if case.get("missed"):
+        result = "known miss, but its guarantee is violated" if found else "known miss"
+    elif expected:
+        result = "ok" if found else "MISSED"
+    else:
+        result = "UNEXPECTED FINDING" if others else "ok" if is_complete else "INCONCLUSIVE"
     first = "-"
     if found:
         first = f"{found[0]['found_after_seconds']:.0f} s, run {found[0]['found_after_runs']}"
     columns = [report["library"], ", ".join(findings) or "none", first, str(runs)]
     columns.append(f"{report['cpu_seconds']:.0f} s" if "cpu_seconds" in report else "-")
-    return is_expected, " | ".join(columns)
+    return result, " | ".join(columns)
 
 
 def main() -> int:
@@ -261,14 +266,12 @@ def main() -> int:
     for case in cases:
         if not arguments.select or {case["name"], case["group"]} & set(arguments.select):
             report = run_case(case, arguments, limits)
-            error = (False, "- | error | - | - | -")
-            is_expected, row = evaluate(case, report) if report else error
-            problem = None if is_expected else "UNEXPECTED"
-            if report and is_expected and arguments.replay and "expect" in case:
-                problem = check_replays(case, report, arguments)
-            failures += problem is not None
-            print(f"| {case['name']} | {row} | {problem or 'ok'} |", flush=True)
-    return 1 if failures else 0
+            result, row = evaluate(case, report) if report else ("ERROR", "- | - | - | - | -")
+            if report and result == "ok" and arguments.replay and "expect" in case:
+                result = check_replays(case, report, arguments) or result
+            failures += result != "ok" and not result.startswith("known miss")
+            print(f"| {case['name']} | {row} | {result} |", flush=True)
+    return 3 if failures else 0
 
 
 if __name__ == "__main__":

@@ -2,7 +2,7 @@
 """Scores `locklab test` on the mistakes and the valid designs of variants.toml.
 
 A variant that has a result for the same program, source and number of runs is skipped, so an
-interrupted campaign resumes. Exits with 1 after a miss or a false alarm. Needs Python 3.11 and Redis.
+interrupted campaign resumes. Exits with 3 after a miss or a false alarm. Needs Python 3.11 and Redis.
 """
 
 import argparse
@@ -124,7 +124,7 @@ def main() -> int:
     valid = [is_right for name, is_right in results if "valid" in groups(name)]
     print(f"\nFound {sum(mistakes)} of {len(mistakes)} mistakes.")
     print(f"Passed {sum(valid)} of {len(valid)} valid locks.")
-    return 0 if all(mistakes + valid) else 1
+    return 0 if all(mistakes + valid) else 3
 
 
 if __name__ == "__main__":
