@@ -249,3 +249,21 @@ pub(super) fn transaction_ends<'a, 'b>(points: &[&'b Point<'a>]) -> Vec<&'b Poin
         points.iter().rev().filter(|it| it.operation.transaction.is_none_or(|id| seen.insert(id)));
     Vec::from_iter(ends.copied()).into_iter().rev().collect()
 }
+
+/// Whether a crash after a point leaves the servers as one after an earlier point does: at almost the same
+/// time, and with nothing committed or called in between. Only the worker's own files can differ.
+pub(super) fn repeats_crash(point: &Point<'_>, all: &[&Point<'_>], trace: &Trace<'_>) -> bool {
+    let own = point.operation;
+    let before = trace.operations.iter().rev().skip_while(|it| !std::ptr::eq(*it, own));
+    let mut before = before.filter(|it| it.route.worker == own.route.worker).peekable();
+    while before.next().is_some_and(|it| !it.is_visible() || it.is_uncommitted) {
+        match before.peek().filter(|it| own.end().since(it.end()) <= LATE_LEAD) {
+            Some(earlier) if all.iter().any(|it| std::ptr::eq(it.operation, *earlier)) => {
+                return true;
+            }
+            Some(_) => {}
+            None => break,
+        }
+    }
+    false
+}

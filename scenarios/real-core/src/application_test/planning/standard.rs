@@ -1,7 +1,7 @@
 //! The standard cases with one fault, at the points of the survey.
 
 use super::faults::{Place, all_faults, is_distinct, place};
-use super::points::{Phase, Point, one_per_transaction, transaction_ends};
+use super::points::{Phase, Point, one_per_transaction, repeats_crash, transaction_ends};
 use super::survey::Survey;
 use super::tier::{Planned, Tier};
 use super::{long, races, waits};
@@ -62,7 +62,9 @@ impl Standard {
             position: 0,
         };
         let (base, pause) = (&survey.base, Action::Pause(survey.sizes[0]));
-        planner.at_steps(Tier::Crashes, base, &work, Action::Crash);
+        planner.at_steps_in(base, &work, Action::Crash, |point| {
+            if repeats_crash(point, &work, &trace) { Tier::Others } else { Tier::Crashes }
+        });
         planner.add(
             Tier::Races,
             &Case { checks_early: true, ..base.clone() },
@@ -138,11 +140,21 @@ impl Planner<'_> {
     }
 
     /// Adds one kind of fault after each point. Neighbours get consecutive positions.
-    fn at_steps(&mut self, tier: Tier, base: &Case, points: &[&Point<'_>], action: Action) {
+    fn at_steps_in(
+        &mut self,
+        base: &Case,
+        points: &[&Point<'_>],
+        action: Action,
+        tier: impl Fn(&Point<'_>) -> Tier,
+    ) {
         for role in points.chunk_by(|a, b| a.key.step.role == b.key.step.role) {
-            role.iter().for_each(|point| self.at_step(tier, base, point, action));
+            role.iter().for_each(|point| self.at_step(tier(point), base, point, action));
             self.position += 1;
         }
+    }
+
+    fn at_steps(&mut self, tier: Tier, base: &Case, points: &[&Point<'_>], action: Action) {
+        self.at_steps_in(base, points, action, |_| tier);
     }
 
     /// Adds a reset for each transaction, and a crash for each that changes something. If they are too many,

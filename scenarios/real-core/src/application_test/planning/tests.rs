@@ -1,4 +1,4 @@
-use super::points::{Phase, Trace, one_per_transaction, transaction_ends};
+use super::points::{Phase, Trace, one_per_transaction, repeats_crash, transaction_ends};
 use super::races;
 use crate::application_test::observation::script::Script;
 use crate::application_test::observation::{Focus, Vocabulary};
@@ -97,6 +97,33 @@ fn heartbeats_and_the_start_up_have_points_of_their_own() {
     };
     assert_eq!(verbs(Phase::Heartbeat), ["UPDATE"]);
     assert_eq!(verbs(Phase::StartUp), ["SELECT", "COMMIT", "SELECT", "COMMIT"]);
+}
+
+#[test]
+fn a_crash_repeats_another_only_if_nothing_was_committed_and_no_time_has_passed() {
+    let mut script = Script::default();
+    for job in 1..=3 {
+        script.redis("RPOP jobs", &format!("$1\r\n{job}"));
+        script.sql("BEGIN", "BEGIN+");
+        script.sql(&format!("INSERT INTO orders VALUES ({job})"), "INSERT 0 1+");
+        script.sql("COMMIT", "COMMIT");
+        script.redis(&format!("EXISTS seen:{job}"), ":0");
+        script.post(&format!("/charge/{job}"), "{}");
+        script.sleep(3000);
+        script.redis(&format!("GET owner:{job}"), "$1\r\n1");
+        script.redis(&format!("DEL owner:{job}"), ":1");
+        script.sleep(3000);
+    }
+    let focus = Focus::default();
+    let trace = Trace::new(script.operations(), &Vocabulary::learn(script.operations()), &focus);
+    let points = trace.points(Time::ZERO);
+    let all = Vec::from_iter(&points);
+    let verbs = |repeats| {
+        let own = points.iter().filter(|it| repeats_crash(it, &all, &trace) == repeats);
+        Vec::from_iter(own.map(|it| &*it.operation.request.verb))
+    };
+    assert_eq!(verbs(true), ["INSERT", "EXISTS"]);
+    assert_eq!(verbs(false), ["RPOP", "COMMIT", "POST", "GET", "DEL"]);
 }
 
 #[test]

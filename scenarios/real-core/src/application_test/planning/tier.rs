@@ -8,7 +8,7 @@ pub(crate) enum Tier {
     Races,
     Resets,
     Pauses,
-    /// Stops, faults of servers and endpoints, late starts, and one fault of each further kind.
+    /// Crashes that leave the same data as another, stops, faults of servers and endpoints, late starts, and one fault of each further kind.
     Others,
     StartUp,
     Heartbeats,
