@@ -81,6 +81,7 @@ impl World {
         fn run_until(&mut Self, Time, &mut dyn Network) -> Result<Option<Event>, Error>;
         fn interrupt_on(&mut Self, Arc<AtomicBool>);
         fn limit_steps_per_second(&mut Self, u64);
+        fn limit_node_steps_per_second(&mut Self, NodeId, u64);
         fn pause(&mut Self, NodeId);
         fn resume(&mut Self, NodeId);
         fn crash(&mut Self, NodeId);
@@ -99,6 +100,7 @@ impl World {
         fn trace_hash(&Self) -> u64;
         fn calls(&Self) -> &[Call];
         fn files_read(&Self) -> Vec<PathBuf>;
+        fn files_loaded(&Self, NodeId) -> u64;
         fn clock_reads(&Self, NodeId) -> u64;
         fn wall_clock_reads(&Self, NodeId) -> u64;
         fn watch_wall_clock(&mut Self, NodeId, u64);

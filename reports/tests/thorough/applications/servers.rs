@@ -42,6 +42,18 @@ fn the_standard_cases_keep_a_server_down_for_minutes() {
 }
 
 #[test]
+fn an_outage_is_shortened_only_if_a_large_program_keeps_loading() {
+    let loader = |files: u32, then: &str| {
+        let load = format!("cat $(yes http.sh | head -n {files}) > /dev/null");
+        writer(&format!(
+            "n=0; until {load}; put a; do sleep 3; [ $((n += 1)) -lt 60 ] || {then}; done"
+        ))
+    };
+    loader(1, "give_up").test("--first", 1, &["after a server crash"]);
+    loader(300, "true").test("", 0, &["because a longer one is costly to simulate"]);
+}
+
+#[test]
 fn a_worker_may_back_off_for_as_long_as_an_outage_unless_the_recovery_time_is_set() {
     let test = |recovery: &str, on_long_delay: &str, code, phrases: &[&str]| {
         let work = format!(

@@ -151,6 +151,12 @@ impl VirtualEnvironment {
         self.deferred_error.take().map_or(Ok(()), Err)
     }
 
+    pub(super) fn limit_client_steps(&mut self, per_second: u64) {
+        for slot in (self.layout.servers.len()..).take(self.adapters.len()) {
+            self.world.limit_node_steps_per_second(NodeId(slot), per_second);
+        }
+    }
+
     fn is_server(&self, slot: usize) -> bool {
         slot < self.layout.servers.len()
     }

@@ -7,7 +7,7 @@
 use super::environment::{Template, VirtualEnvironment};
 use super::layout::Layout;
 use super::library::Described;
-use super::scripted::{Conditions, scripted};
+use super::scripted::{Conditions, with_adapters};
 use super::workers::Pool;
 use crate::RealError;
 use crate::line_protocol::AdapterDescription;
@@ -91,7 +91,7 @@ impl Snapshots {
             };
             let Stage::Frozen(template) = stage else { return Ok(None) };
             let copy = template.fork_without(&conditions.plan(), conditions.config(), &unused)?;
-            run(&mut scripted(copy)).map(Some)
+            run(&mut with_adapters(copy)).map(Some)
         })
     }
 }

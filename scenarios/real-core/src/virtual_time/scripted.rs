@@ -20,6 +20,9 @@ const JITTER_PREEMPTION: u32 = 30;
 /// The limit on the packets of one run.
 const MAX_EVENTS: u64 = 1_000_000;
 
+/// Even a client in a JVM takes only a few thousand.
+const MAX_CLIENT_STEPS_PER_SECOND: u64 = 20_000;
+
 /// The runs that a search makes before it pays for one more start of all programs.
 const RUNS_PER_START: u64 = 100;
 
@@ -78,11 +81,17 @@ impl VirtualLibrary {
     ) -> Result<T, RealError> {
         let simulation = (Arc::new(conditions.plan()), conditions.config());
         let result = self.workers.run_with_size(conditions.clients, simulation, |environment| {
-            run(&mut scripted(environment?))
+            run(&mut with_adapters(environment?))
         });
         self.warn_if_slow();
         result
     }
+}
+
+/// Like [`scripted`], and ends a run whose library keeps its own threads busy.
+pub(super) fn with_adapters(mut environment: VirtualEnvironment) -> VirtualEnvironment {
+    environment.limit_client_steps(MAX_CLIENT_STEPS_PER_SECOND);
+    scripted(environment)
 }
 
 pub(super) fn scripted(mut environment: VirtualEnvironment) -> VirtualEnvironment {

@@ -34,6 +34,10 @@ pub(super) struct Node {
     pub(super) disk: Disk,
     pub(super) clocks: Clocks,
     pub(super) clock_reads: u64,
+    /// The turns of its threads, and when its latest command was started.
+    pub(super) steps: u64,
+    pub(super) last_start: Time,
+    pub(super) files_loaded: u64,
     pub(super) wall_clock: WallClockWatch,
     pub(super) paused: bool,
     /// When its alarms and timer descriptors are next checked.
@@ -131,6 +135,9 @@ impl Kernel {
             disk: Disk::default(),
             clocks: Clocks::default(),
             clock_reads: 0,
+            steps: 0,
+            last_start: Time::ZERO,
+            files_loaded: 0,
             wall_clock: WallClockWatch::default(),
             paused: false,
             timer_check: None,
@@ -141,6 +148,7 @@ impl Kernel {
     }
 
     pub(super) fn power_on(&mut self, node: NodeId) {
+        self.nodes[node.0].last_start = self.now;
         if self.tcp.powered_off.remove(&node) {
             let rebooted = &mut self.nodes[node.0];
             rebooted.machine.reboot(rebooted.clocks.read(Clock::Monotonic, self.now).0);

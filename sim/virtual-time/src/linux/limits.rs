@@ -1,7 +1,7 @@
 //! Ends a world that is no longer worth its cost.
 
 use super::world::World;
-use crate::{Error, Time};
+use crate::{Error, NodeId, Time};
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,6 +9,18 @@ use std::time::Duration;
 
 /// For how many seconds' worth of steps a start may exceed the limit later. RabbitMQ needs that.
 const RESERVE_SECONDS: u64 = 4;
+
+/// A node's own limit does not apply for this long after one of its commands has started.
+const START_TIME: Duration = Duration::from_secs(1);
+
+#[derive(Debug)]
+struct NodeLimit {
+    node: NodeId,
+    steps_per_second: u64,
+    /// When its current second ends, and its steps before that began.
+    second_end: Time,
+    before: u64,
+}
 
 #[derive(Debug, Default)]
 pub(super) struct Limits {
@@ -20,6 +32,7 @@ pub(super) struct Limits {
     before: (u64, usize),
     /// What is left of the reserve of the latest start.
     reserve: u64,
+    nodes: Vec<NodeLimit>,
 }
 
 impl World {
@@ -36,10 +49,29 @@ impl World {
         self.limits.steps_per_second = Some(steps);
     }
 
+    /// Makes [`run_until`](Self::run_until) fail if the threads of one node take more steps than this in
+    /// one second, except in the second after a command has started there. A fork does not inherit the limit.
+    pub fn limit_node_steps_per_second(&mut self, node: NodeId, steps: u64) {
+        let limit = NodeLimit { node, steps_per_second: steps, second_end: Time::ZERO, before: 0 };
+        self.limits.nodes.push(limit);
+    }
+
     pub(super) fn check_limits(&mut self) -> Result<(), Error> {
         let Self { kernel, limits, .. } = self;
         if locklab_sim::runs_are_stopped() || limits.interrupt.load(Ordering::Relaxed) {
             return Err(Error::Interrupted);
+        }
+        for limit in &mut limits.nodes {
+            let node = &kernel.nodes[limit.node.0];
+            if kernel.now >= limit.second_end || kernel.now < node.last_start + START_TIME {
+                (limit.second_end, limit.before) =
+                    (kernel.now + Duration::from_secs(1), node.steps);
+            } else if node.steps - limit.before > limit.steps_per_second {
+                return Err(busy_loop(
+                    &format!("the threads of {}", node.name),
+                    limit.steps_per_second,
+                ));
+            }
         }
         let Some(most) = limits.steps_per_second else { return Ok(()) };
         if kernel.commands.len() > limits.before.1 {
@@ -55,9 +87,13 @@ impl World {
         if kernel.steps - limits.before.0
             > most.saturating_mul(1 + starts).saturating_add(limits.reserve)
         {
-            let why = format!("threads had over {most} turns in one second, as in a busy loop");
-            return Err(Error::io("continue")(io::Error::other(why)));
+            return Err(busy_loop("threads", most));
         }
         Ok(())
     }
+}
+
+fn busy_loop(threads: &str, steps: u64) -> Error {
+    let why = format!("{threads} had over {steps} turns in one second, as in a busy loop");
+    Error::io("continue")(io::Error::other(why))
 }

@@ -44,6 +44,7 @@ pub(super) struct Process {
     /// Its node's monotonic clock when it was created.
     pub(super) started: u64,
     pub(super) clock_reads: u64,
+    pub(super) files_read: u64,
     pub(super) parent: Pid,
     pub(super) group: Pid,
     pub(super) session: Pid,
@@ -77,6 +78,7 @@ impl Process {
             command,
             started: 0,
             clock_reads: 0,
+            files_read: 0,
             parent: INIT,
             group: pid,
             session: pid,

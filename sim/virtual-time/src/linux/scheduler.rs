@@ -74,6 +74,7 @@ impl<'a> Turn<'a> {
     /// Answers the thread's calls until it has to wait.
     pub(super) fn serve(&mut self) -> Outcome<()> {
         self.kernel.steps += 1;
+        self.kernel.nodes[self.node.0].steps += 1;
         loop {
             self.calls += 1;
             let reply = match self.kernel.thread(self.tid).state {

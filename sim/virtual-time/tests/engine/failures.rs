@@ -76,6 +76,22 @@ fn a_limit_on_steps_ends_a_busy_loop_but_not_a_long_run() {
 }
 
 #[test]
+fn the_limit_of_a_node_ends_only_its_own_busy_loop_and_not_its_start() {
+    let run = |script: &str, is_limited: bool| {
+        let mut lab = Lab::new(Config { preempt_percent: 30, ..seeded(1) });
+        let (idle, _) = lab.start("idle", &crate::support::shell("sleep 9"));
+        let (busy, _) = lab.start("culprit", &crate::support::shell(script));
+        lab.world.limit_node_steps_per_second(if is_limited { busy } else { idle }, 200);
+        lab.try_run(5.0).map(|_| lab.world.steps())
+    };
+    let burst = "for i in $(seq 100); do /bin/true; done";
+    let late = format!("sleep 2; {burst}");
+    assert!(run(&late, true).unwrap_err().to_string().contains("the threads of culprit had over"));
+    assert!(run(&late, false).unwrap() > 200);
+    assert!(run(burst, true).unwrap() > 200);
+}
+
+#[test]
 fn a_flood_ends_the_run() {
     assert!(matches!(error_of("flood"), Error::Flood { limit: 1000, .. }));
 }
