@@ -22,7 +22,7 @@ spec:
           restartPolicy: Never
           containers:
             - name: part
-              image: registry.example/locklab:0.1.0
+              image: registry.example/locklab:0.2.0
               command: [sh, -c]
               args:
                 - |

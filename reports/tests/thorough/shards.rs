@@ -102,7 +102,8 @@ fn parts_that_do_not_fit_are_refused_with_the_reason() {
     change("\"source\":\"simulation\"", "\"source\":\"live\"", "live.json");
     let message = "`live.json` is not a simulator report: it was recorded with real processes";
     refused(&[one, "live.json", three], message);
-    change("\"version\":\"0.1.0\"", "\"version\":\"0.0.9\"", "old.json");
+    let version = concat!("\"version\":\"", env!("CARGO_PKG_VERSION"), "\"");
+    change(version, "\"version\":\"0.0.9\"", "old.json");
     refused(
         &[one, "old.json", three],
         "`old.json` does not match `part-1-3.json`: it is from version 0.0.9",

@@ -309,7 +309,8 @@ fn what_is_new_or_better_is_news() {
     assert_eq!(changes[0].place(), "scenario calm");
     assert!(changes.iter().all(|change| change.why == ChangeReason::Text));
     let changes = told(|baseline| "0.0.9".clone_into(&mut baseline.version));
-    assert_eq!(changes[0].to_string(), "Locklab: version 0.0.9 -> version 0.1.0");
+    let expected = concat!("Locklab: version 0.0.9 -> version ", env!("CARGO_PKG_VERSION"));
+    assert_eq!(changes[0].to_string(), expected);
     assert!(changes.iter().all(|change| !change.why.is_regression()));
 }
 
