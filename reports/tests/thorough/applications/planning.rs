@@ -138,6 +138,16 @@ fn recovery_code_gets_a_fault_of_its_own() {
 }
 
 #[test]
+fn a_test_says_how_many_faults_of_a_long_recovery_it_has_deferred() {
+    let work = "if mkdir $SHARED_DIR/begun; then bash http.sh POST /charge; \
+                else for step in {a..p}; do bash http.sh POST /undo-$step; done; fi";
+    let project = Project::new(&[(WORK, "'bash work.sh'")]);
+    project.write("shop/work.sh", work);
+    let phrase = "The recovery code has many steps, so 4 of its faults are not among";
+    project.expect("test shop --jobs 1 --faults crash --runs 20", 0, &[phrase]);
+}
+
+#[test]
 fn an_unfinished_test_says_what_it_has_covered() {
     let phrases = [
         "the work: POST /charge",

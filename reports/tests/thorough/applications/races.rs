@@ -33,6 +33,23 @@ fn an_overdraft_that_a_deposit_covers_violates_only_an_invariant_that_must_alway
 }
 
 #[test]
+fn races_are_one_finding_only_if_they_make_the_same_read_stale() {
+    if !is_installed("redis") {
+        return;
+    }
+    let test = |work: &str, check: &str, phrase| {
+        let keys = "duration = '3s'\nfaults.pause = '2s'\nWORKER count = 2";
+        let project = on_redis(keys, &format!("sleep ${{HOSTNAME#*-}}; {work}"), check);
+        project.expect("test shop --jobs 1 --faults delay --runs 12", 1, &[phrase]);
+    };
+    let once =
+        |name| format!("[ $(r exists {name}) = 1 ] || {{ r rpush {name}-log 1; r set {name} 1; }}");
+    let check = "[ $(r llen mail-log) -lt 2 ]; [ $(r llen bill-log) -lt 2 ]";
+    test(&once("mail"), check, "Found 1 bug");
+    test(&format!("{}; sleep 0.4; {}", once("mail"), once("bill")), check, "Found 2 bugs");
+}
+
+#[test]
 fn an_ignored_error_of_an_endpoint_is_found_unless_it_is_excluded() {
     let test = |work: &str, faults: &str, code, phrases: &[&str]| {
         let rule = "at_least_once = { endpoint = 'payments', key = 'path', for = ['/charge'] }";

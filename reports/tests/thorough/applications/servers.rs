@@ -43,8 +43,8 @@ fn the_standard_cases_keep_a_server_down_for_minutes() {
 
 #[test]
 fn an_outage_is_shortened_only_if_a_large_program_keeps_loading() {
-    let loader = |files: u32, then: &str| {
-        let load = format!("cat $(yes http.sh | head -n {files}) > /dev/null");
+    let loader = |files: usize, then: &str| {
+        let load = format!("cat {} > /dev/null", "http.sh ".repeat(files));
         writer(&format!(
             "n=0; until {load}; put a; do sleep 3; [ $((n += 1)) -lt 60 ] || {then}; done"
         ))

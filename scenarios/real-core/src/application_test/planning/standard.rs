@@ -1,7 +1,7 @@
 //! The standard cases with one fault, at the points of the survey.
 
 use super::faults::{Place, all_faults, is_distinct, place};
-use super::points::{Phase, Point, one_per_transaction, repeats_crash, transaction_ends};
+use super::points::{Phase, Point, Trace, one_per_transaction, repeats_crash, transaction_ends};
 use super::survey::Survey;
 use super::tier::{Planned, Tier};
 use super::{long, races, waits};
@@ -46,6 +46,10 @@ fn in_phase<'a, 'b>(points: &'b [Point<'a>], phase: Phase) -> Vec<&'b Point<'a>>
     points.iter().filter(|it| it.phase == phase).collect()
 }
 
+fn by_role<'a, 'b>(points: &'b [&'b Point<'a>]) -> impl Iterator<Item = &'b [&'b Point<'a>]> {
+    points.chunk_by(|a, b| a.key.step.role == b.key.step.role)
+}
+
 impl Standard {
     pub(crate) fn plan(application: &Application, survey: &Survey) -> Self {
         let trace = survey.trace(&survey.history);
@@ -62,9 +66,7 @@ impl Standard {
             position: 0,
         };
         let (base, pause) = (&survey.base, Action::Pause(survey.sizes[0]));
-        planner.at_steps_in(base, &work, Action::Crash, |point| {
-            if repeats_crash(point, &work, &trace) { Tier::Others } else { Tier::Crashes }
-        });
+        planner.crashes(&work, &trace);
         planner.add(
             Tier::Races,
             &Case { checks_early: true, ..base.clone() },
@@ -140,21 +142,29 @@ impl Planner<'_> {
     }
 
     /// Adds one kind of fault after each point. Neighbours get consecutive positions.
-    fn at_steps_in(
-        &mut self,
-        base: &Case,
-        points: &[&Point<'_>],
-        action: Action,
-        tier: impl Fn(&Point<'_>) -> Tier,
-    ) {
-        for role in points.chunk_by(|a, b| a.key.step.role == b.key.step.role) {
-            role.iter().for_each(|point| self.at_step(tier(point), base, point, action));
+    fn at_steps(&mut self, tier: Tier, base: &Case, points: &[&Point<'_>], action: Action) {
+        for role in by_role(points) {
+            role.iter().for_each(|point| self.at_step(tier, base, point, action));
             self.position += 1;
         }
     }
 
-    fn at_steps(&mut self, tier: Tier, base: &Case, points: &[&Point<'_>], action: Action) {
-        self.at_steps_in(base, points, action, |_| tier);
+    /// Adds a crash after each point. One that repeats another shares its position, and runs later.
+    fn crashes(&mut self, work: &[&Point<'_>], trace: &Trace<'_>) {
+        for role in by_role(work) {
+            let first = self.position;
+            for point in role {
+                let next = self.position;
+                if next > first && repeats_crash(point, work, trace) {
+                    self.position -= 1;
+                    self.at_step(Tier::Others, &self.survey.base, point, Action::Crash);
+                    self.position = next;
+                } else {
+                    self.at_step(Tier::Crashes, &self.survey.base, point, Action::Crash);
+                }
+            }
+            self.position += 1;
+        }
     }
 
     /// Adds a reset for each transaction, and a crash for each that changes something. If they are too many,

@@ -53,9 +53,11 @@ pub(super) fn values(reason: &str) -> Vec<&str> {
 pub(super) fn is_identifier(word: &str) -> bool {
     test_unmasked(word, |word| {
         let is_date = word.as_bytes().get(4) == Some(&b'-') && word.starts_with("20");
+        // Such as the ID of an entry in a Redis stream.
+        let is_compound = word.len() >= 12 && word.contains('-');
         word.len() >= 5
             && word.contains(|it: char| it.is_ascii_digit())
-            && word.contains(char::is_alphabetic)
+            && (word.contains(char::is_alphabetic) || is_compound)
             && !is_date
             && !word.ends_with('Z')
     })
@@ -136,6 +138,12 @@ mod tests {
         assert!(short.contains("... order-7 ...") && short.len() < 70, "{short}");
         assert_eq!(shorten("DEL é:414595f89eb54d339bb7ab07cf4c5128", 40, &[]), "DEL é:414595f8…");
         assert_eq!(shorten("(389 bytes) KX>cT", 40, &[]), "(389 bytes, not decoded)");
+    }
+
+    #[test]
+    fn the_id_of_a_stream_entry_is_an_identifier_but_a_time_is_not() {
+        let words = ["1800000000024-1", "order-7", "1800000000024", "2027-01-15T08", "10-20"];
+        assert_eq!(words.map(is_identifier), [true, true, false, false, false]);
     }
 
     #[test]
