@@ -24,11 +24,7 @@ async fn import(client: &redis::Client, me: &str) -> Result<(), Box<dyn Error>> 
         return Ok(());
     }
     let page: u64 = redis::cmd("LLEN").arg("pages").query_async(&mut redis).await?;
-    if env::var("FIXED")? == "1" {
-        tokio::time::timeout(Duration::from_secs(15), fetch(page)).await??;
-    } else {
-        fetch(page).await?;
-    }
+    fetch(page).await?;
     redis::cmd("RPUSH").arg("pages").arg(page).exec_async(&mut redis).await?;
     redis::cmd("EVAL").arg(&[RELEASE, "1", "import", me]).exec_async(&mut redis).await?;
     Ok(())
@@ -37,9 +33,17 @@ async fn import(client: &redis::Client, me: &str) -> Result<(), Box<dyn Error>> 
 fn main() -> Result<(), Box<dyn Error>> {
     let client = redis::Client::open(env::var("REDIS_URL")?)?;
     let me = env::var("WORKER_NAME")?;
+    // The timeout begins before the lease does, so it also covers a slow grant.
+    let timeout = if env::var("FIXED")? == "1" { Some(Duration::from_secs(15)) } else { None };
     tokio::runtime::Runtime::new()?.block_on(async {
         loop {
-            if let Err(error) = import(&client, &me).await {
+            let result = match timeout {
+                Some(timeout) => tokio::time::timeout(timeout, import(&client, &me))
+                    .await
+                    .unwrap_or_else(|elapsed| Err(elapsed.into())),
+                None => import(&client, &me).await,
+            };
+            if let Err(error) = result {
                 eprintln!("{error}");
             }
             tokio::time::sleep(Duration::from_secs(5)).await;
