@@ -100,7 +100,6 @@ impl World {
         fn trace_hash(&Self) -> u64;
         fn calls(&Self) -> &[Call];
         fn files_read(&Self) -> Vec<PathBuf>;
-        fn files_loaded(&Self, NodeId) -> u64;
         fn clock_reads(&Self, NodeId) -> u64;
         fn wall_clock_reads(&Self, NodeId) -> u64;
         fn watch_wall_clock(&mut Self, NodeId, u64);

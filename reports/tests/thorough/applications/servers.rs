@@ -42,15 +42,11 @@ fn the_standard_cases_keep_a_server_down_for_minutes() {
 }
 
 #[test]
-fn an_outage_is_shortened_only_if_a_large_program_keeps_loading() {
-    let loader = |files: usize, then: &str| {
-        let load = format!("cat {} > /dev/null", "http.sh ".repeat(files));
-        writer(&format!(
-            "n=0; until {load}; put a; do sleep 3; [ $((n += 1)) -lt 60 ] || {then}; done"
-        ))
-    };
-    loader(1, "give_up").test("--first", 1, &["after a server crash"]);
-    loader(300, "true").test("", 0, &["because a longer one is costly to simulate"]);
+fn a_retry_limit_is_found_although_each_retry_loads_a_large_program() {
+    let load = format!("cat {} > /dev/null", "http.sh ".repeat(300));
+    let retry =
+        format!("n=0; until {load}; put a; do sleep 3; [ $((n += 1)) -lt 40 ] || give_up; done");
+    writer(&retry).test("--first", 1, &["after a server crash"]);
 }
 
 #[test]

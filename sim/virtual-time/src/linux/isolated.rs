@@ -36,7 +36,6 @@ impl Kernel {
                 clock_reads: 0,
                 steps: 0,
                 last_start: self.now,
-                files_loaded: 0,
                 wall_clock: Default::default(),
                 paused: false,
                 timer_check: None,

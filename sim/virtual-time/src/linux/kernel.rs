@@ -37,7 +37,6 @@ pub(super) struct Node {
     /// The turns of its threads, and when its latest command was started.
     pub(super) steps: u64,
     pub(super) last_start: Time,
-    pub(super) files_loaded: u64,
     pub(super) wall_clock: WallClockWatch,
     pub(super) paused: bool,
     /// When its alarms and timer descriptors are next checked.
@@ -137,7 +136,6 @@ impl Kernel {
             clock_reads: 0,
             steps: 0,
             last_start: Time::ZERO,
-            files_loaded: 0,
             wall_clock: WallClockWatch::default(),
             paused: false,
             timer_check: None,

@@ -44,7 +44,6 @@ pub(super) struct Process {
     /// Its node's monotonic clock when it was created.
     pub(super) started: u64,
     pub(super) clock_reads: u64,
-    pub(super) files_read: u64,
     pub(super) parent: Pid,
     pub(super) group: Pid,
     pub(super) session: Pid,
@@ -78,7 +77,6 @@ impl Process {
             command,
             started: 0,
             clock_reads: 0,
-            files_read: 0,
             parent: INIT,
             group: pid,
             session: pid,

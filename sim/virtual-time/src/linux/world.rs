@@ -320,12 +320,6 @@ impl World {
         self.kernel.nodes[node.0].clock_reads
     }
 
-    /// How many files the processes on a node have read in their first second, besides the few that any
-    /// program needs. This measures the work of loading programs, which takes few [`steps`](Self::steps).
-    pub fn files_loaded(&self, node: NodeId) -> u64 {
-        self.kernel.nodes[node.0].files_loaded
-    }
-
     /// How many turns threads have had, as a deterministic measure of work.
     pub fn steps(&self) -> u64 {
         self.kernel.steps

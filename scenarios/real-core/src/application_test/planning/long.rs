@@ -50,7 +50,7 @@ pub(crate) fn longer_outage(
     else {
         return (None, None);
     };
-    let (steps, of_fault) = (run.history.steps, run.history.fault_cost.max(1));
+    let (steps, of_fault) = (run.history.steps, run.history.fault_steps.max(1));
     let allowed = OUTAGE_STEPS.max(OUTAGE_FACTOR * steps.saturating_sub(of_fault));
     let wanted = LONGEST_OUTAGE.min(fault.limit(application).unwrap_or_default());
     let affordable = (u64::from(FIRST_OUTAGE / SECOND) * allowed / of_fault * u64::from(SECOND))

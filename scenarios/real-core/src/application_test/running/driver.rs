@@ -71,7 +71,7 @@ pub(crate) struct Driver<'a> {
     /// Whether a worker has changed what the checks read, since the last check of the `always` invariants.
     has_unchecked_write: bool,
     /// The engine's steps until the first fault.
-    cost_before_faults: u64,
+    steps_before_faults: u64,
 }
 
 impl<'a> Driver<'a> {
@@ -93,7 +93,7 @@ impl<'a> Driver<'a> {
             are_servers_idle: false,
             last_check: Time::ZERO,
             has_unchecked_write: false,
-            cost_before_faults: 0,
+            steps_before_faults: 0,
         }
     }
 

@@ -46,11 +46,10 @@ pub(crate) struct History {
     pub(crate) answering: BTreeMap<String, usize>,
     pub(crate) end: Time,
     pub(crate) hash: u64,
-    /// The engine's steps before the run, and in the run.
+    /// The engine's steps before the run, in the run, and while its faults lasted.
     pub(crate) load_steps: u64,
     pub(crate) steps: u64,
-    /// Its steps while the faults lasted, with a charge for the programs that workers then loaded.
-    pub(crate) fault_cost: u64,
+    pub(crate) fault_steps: u64,
     pub(crate) effective_faults: usize,
     /// Whether a worker is still running or scheduled at the end.
     pub(crate) has_work_left: bool,

@@ -9,18 +9,12 @@ use super::super::procfs::Entry;
 use super::resolve::Found;
 use super::{Outcome, Stop, Turn, fail};
 use crate::GUEST_ROOT;
-use crate::linux::timer::SECOND;
 use libc::*;
-use locklab_core::contract::Clock;
 use locklab_core::stable_hash::StableHasher;
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{DirEntryExt, FileTypeExt};
 use std::path::{Path, PathBuf};
-
-/// Even a small program reads about this many files, and many more small ones for its locale.
-const USUAL_FILES: u64 = 16;
-const LOCALES: &str = "/usr/lib/locale";
 
 /// Flags that only make real I/O slower. The host models what is durable.
 const DURABILITY_FLAGS: i32 = O_SYNC | O_DSYNC | O_DIRECT;
@@ -122,14 +116,6 @@ impl Turn<'_> {
     }
 
     fn note_read(&mut self, path: PathBuf, flags: i32) {
-        if !path.starts_with(LOCALES) {
-            let now = self.kernel.read_clock(self.node, Clock::Monotonic);
-            let process = self.kernel.process(self.pid);
-            process.files_read += 1;
-            let is_loading =
-                process.files_read > USUAL_FILES && now.saturating_sub(process.started) < SECOND;
-            self.kernel.nodes[self.node.0].files_loaded += u64::from(is_loading);
-        }
         if flags & O_DIRECTORY == 0 && !path.starts_with(GUEST_ROOT) {
             self.kernel.files_read.insert(path);
         }

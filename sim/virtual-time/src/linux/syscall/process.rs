@@ -114,7 +114,6 @@ impl Turn<'_> {
             parent: self.pid,
             started: self.kernel.read_clock(self.node, Clock::Monotonic),
             clock_reads: 0,
-            files_read: 0,
             pending_signals: 0,
             alarm: Timer::default(),
             ..self.kernel.process(self.pid).clone()

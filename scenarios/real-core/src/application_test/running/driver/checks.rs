@@ -92,7 +92,7 @@ impl Driver<'_> {
     fn run_and_check(&mut self, watch: &mut Watch<'_>, mode: Mode<'_>) -> Result<(), RealError> {
         let start = self.now();
         self.advance_with_checks(watch, self.end_of_faults())?;
-        self.history.fault_cost = self.cost() - self.cost_before_faults;
+        self.history.fault_steps = self.machines.control().steps() - self.steps_before_faults;
         while self.next_change().is_some() {
             self.advance_with_checks(watch, self.now() + Duration::from_millis(100))?;
         }

@@ -14,9 +14,6 @@ use locklab_sim::links::LinkRule;
 use locklab_virtual_time::NodeId;
 use std::net::SocketAddrV4;
 
-/// Importing a module takes about as much CPU time as this many steps.
-const STEPS_PER_FILE: u64 = 8;
-
 pub(super) fn injector(application: &Application, seed: u64) -> Injector {
     let slots = 0..application.slot(application.workers.len());
     let names = slots.map(|slot| application.node_name(slot)).collect();
@@ -45,17 +42,10 @@ impl Driver<'_> {
             .min()
     }
 
-    /// The engine's steps so far, and as many as would cost what the workers' programs have loaded.
-    pub(super) fn cost(&mut self) -> u64 {
-        let slots = self.application.slot(0)..self.application.slot(self.history.workers.len());
-        let world = self.machines.world();
-        world.steps() + STEPS_PER_FILE * slots.map(|it| world.files_loaded(NodeId(it))).sum::<u64>()
-    }
-
     pub(super) fn fire_timers(&mut self) -> Result<(), RealError> {
         while let Some(due) = self.armed.iter().position(|fault| fault.start() <= self.now()) {
             if self.armed.len() == self.case.faults.len() {
-                self.cost_before_faults = self.cost();
+                self.steps_before_faults = self.machines.control().steps();
             }
             let fault = self.armed.remove(due);
             self.set_servers_idle(false);
