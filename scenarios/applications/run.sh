@@ -37,7 +37,7 @@ declare -A reasons=(
     [cron-stall]='finished work stays at .* after a pause .* and a pause'
     [deadlock-statement-retry]='after a race .* Deadlock found'
     [deleted-consumer]='have not been handled.* DELCONSUMER'
-    [drain-without-heartbeat]='returns the row .* after a (graceful stop|rolling deploy)'
+    [drain-without-heartbeat]='returns the row .* after a (graceful stop|rolling deploy).* UPDATE 1 .not seen without faults. [0-9.]+ s worker-. -> postgres UPDATE tasks SET state = .running'
     [enqueue-before-commit]='returns the row .*(without any fault|after a race)'
     [get-or-create]='returns the row .* after a race'
     [health-check]='does not serve it'

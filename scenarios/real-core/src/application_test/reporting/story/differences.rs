@@ -79,6 +79,9 @@ impl<'a> Runs<'a> {
         others.retain(|it| {
             self.usually(*it).is_empty() && self.steps[*it].at <= last_time(self.usual)
         });
+        picks.extend(
+            others.first().and_then(|it| self.sequel(*it)).map(|it| Pick::step(Tier::Context, it)),
+        );
         // A worker that starts again reads much that is new, so a read counts only as the first difference.
         let is_telling = |(rank, it): &(usize, usize)| {
             *rank == 0 || self.steps[*it].is_write || self.steps[*it].request.is_none()
@@ -86,6 +89,18 @@ impl<'a> Runs<'a> {
         let tiers = [Tier::Difference, Tier::Context, Tier::Background];
         let picked = tiers.into_iter().zip(others.into_iter().enumerate().filter(is_telling));
         picks.extend(picked.map(|(tier, (_, it))| Pick { is_new: true, ..Pick::step(tier, it) }));
+    }
+
+    /// The same worker's next change to what this step has changed, such as the claim of a job that it has freed.
+    fn sequel(&self, index: usize) -> Option<usize> {
+        let step = Some(&self.steps[index]).filter(|it| it.is_change())?;
+        let is_sequel = |it: &Step| {
+            (it.slot, it.object()) == (step.slot, step.object())
+                && it.is_change()
+                && it.kind != step.kind
+                && !self.is_background(it)
+        };
+        self.positions(index + 1, is_sequel).next()
     }
 
     /// Shows the loops that go on until the end, and the write before the fault that one may wait on.
