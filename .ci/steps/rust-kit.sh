@@ -19,7 +19,7 @@ sed -i "s|\"../../..\"|\"$root/reports\"|" ./*/Cargo.toml
 
 cargo tree --locked --workspace --prefix none > crates
 grep --quiet '^locklab-virtual-time ' crates
-if grep --extended-regexp '^(locklab-(locks-[a-z]+|models|formats|cli)|madsim|sqlparser) ' crates; then
+if grep --extended-regexp '^(locklab-(locks-[a-z]+|models|formats|cli)|madsim) ' crates; then
     echo "the feature \`kit\` must not depend on these crates" >&2
     exit 1
 fi

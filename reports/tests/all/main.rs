@@ -7,7 +7,6 @@ mod cli;
 mod gate;
 mod hints;
 mod inputs;
-mod joined;
 #[cfg(unix)]
 mod kit_protocol;
 mod lacked_settings;

@@ -12,6 +12,7 @@ mod fault_effects;
 mod fuzz;
 mod gate_evidence;
 mod hostile;
+mod joined;
 mod long_run;
 mod outcomes;
 mod own_lock;
