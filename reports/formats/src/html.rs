@@ -27,6 +27,7 @@ mod products;
 mod search;
 mod summary_point;
 mod test_report;
+mod texts;
 
 #[allow(deprecated)]
 pub use choice::{choice, recommendation};

@@ -1,6 +1,7 @@
 //! Compact data for a page's scripts: arrays instead of objects, interned strings, and times in
 //! microseconds.
 
+use super::texts::Texts;
 use crate::diagram::{ArrowFate, Bar, Diagram};
 use crate::report::{Amount, Quantiles, Report, ReportCell, ReportFailure, ReportLine};
 use crate::report::{CellAssessment, ReportMeasures, ReportScenario, ReportSeconds, ReportVerdict};
@@ -10,25 +11,6 @@ use locklab_protocols::contract::Guarantee;
 use locklab_scenarios::program;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-
-/// Texts by their numbers.
-#[derive(Default)]
-struct Texts {
-    numbers: BTreeMap<String, usize>,
-    texts: Vec<String>,
-}
-
-impl Texts {
-    fn number(&mut self, text: &str) -> usize {
-        if let Some(number) = self.numbers.get(text) {
-            return *number;
-        }
-        let number = self.texts.len();
-        self.numbers.insert(text.to_owned(), number);
-        self.texts.push(text.to_owned());
-        number
-    }
-}
 
 fn micros(nanos: u64) -> u64 {
     nanos / 1000
@@ -90,7 +72,7 @@ pub(super) fn report(report: &Report) -> String {
         "outcomes": outcomes,
         "measures": measures,
         "failures": failures,
-        "texts": texts.texts,
+        "templates": texts.templates(),
     })
     .to_string()
 }

@@ -4,7 +4,7 @@ use super::lease_note::lease_note;
 use super::lock_summary::lock_summary;
 use super::products::products;
 use super::summary_point::Rating;
-use super::{address, command, costs, limits, models, moment, outcomes, pair_link, places, prose};
+use super::{address, costs, limits, models, moment, outcomes, pair_link, places, prose};
 use crate::outcomes::OutcomeTable;
 use crate::report::{CellSource, Report, ReportCell, ReportVerdict};
 use crate::tables::{not_run, progress, verdict_count};
@@ -313,7 +313,7 @@ fn failures(report: &Report) -> Markup {
                                     @for (index, broke) in failure.breaks.iter().enumerate() {
                                         (if index == 0 { ": " } else { ", " }) b { (broke.guarantee) } " at " (moment(broke.at))
                                     }
-                                    noscript { (command(&failure.replay)) }
+                                    noscript { p class="command" { code { (failure.replay) } } }
                                 }
                             }
                         }

@@ -8,6 +8,11 @@ const START = document.getElementById("outcomes") ? "#outcomes" : "#matrix";
 const scenarioName = (row) => DATA.scenarios[row[1]]?.[0];
 const protocolName = (row) => DATA.protocols[row[0]];
 const guaranteeName = (at) => DATA.guarantees[at]?.[0] ?? "?";
+// Texts that differ only in their figures are stored once.
+DATA.texts = DATA.templates.texts.map(([position, joined]) => {
+  const figures = joined.split(" ");
+  return DATA.templates.words[position].reduce((text, words, at) => text + figures[at - 1] + words);
+});
 /** One row for each guarantee of a lock in a scenario. Identical rows are stored once. */
 const CELLS = DATA.cells.flatMap(([protocol, scenario, outcomes]) =>
   outcomes.map((at) => [protocol, scenario, ...DATA.outcomes[at]]));
