@@ -18,10 +18,11 @@ const RESERVED_IN_URLS: &AsciiSet =
 
 /// Logs in to MySQL, given a host, a port, and pairs of a user and a password. Without TLS, most clients
 /// can use a password only after one such login, which a restart forgets. An account may not exist yet.
+/// MySQL then picks a random plugin for it, and denies access (1045) or says that the plugin is not loaded (1524).
 const MYSQL_LOGIN: &str = r#"host=$1 port=$2
 while shift 2 && [ $# -gt 0 ]; do
     said=$(mysql --host="$host" --port="$port" --user="$1" --password="$2" --loose-get-server-public-key -e 'DO 0' 2>&1) ||
-        case $said in *'ERROR 1045'*) ;; *) echo "$said"; exit 1 ;; esac
+        case $said in *'ERROR 1045'* | *'ERROR 1524'*) ;; *) echo "$said"; exit 1 ;; esac
 done"#;
 
 #[derive(Debug, Deserialize)]
