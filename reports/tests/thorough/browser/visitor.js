@@ -2,7 +2,7 @@
 // should be, and one that begins otherwise for what is not.
 {
   const found = [];
-  const check = (so, what) => found.push(`${so ? "ok" : "NOT"}: ${what}`);
+  const check = (so, what) => found.push(`${so ? "ok" : "NOT"}: ${what.replaceAll("\n", " ")}`);
   const troubles = [];
   addEventListener("error", (event) => troubles.push(`error ${event.message}`));
   addEventListener("unhandledrejection", (event) => troubles.push(`error ${event.reason}`));
