@@ -114,6 +114,7 @@ pub(super) fn run(
         history: History {
             lease: case.lease(),
             patience: case.patience,
+            is_semaphore: profile.permits() > 1,
             backoff: case.backoff,
             start_delay: profile.start_delay,
             failover: profile.failover.unwrap_or_default(),

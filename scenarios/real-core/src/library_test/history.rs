@@ -16,6 +16,7 @@ use std::time::Duration;
 pub(super) struct History {
     pub(super) lease: Duration,
     pub(super) patience: u32,
+    pub(super) is_semaphore: bool,
     /// One record for each session of the case, followed by those of the epilogue.
     pub(super) records: Vec<Record>,
     pub(super) disturbances: Vec<Disturbance>,

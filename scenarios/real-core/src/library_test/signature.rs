@@ -118,7 +118,27 @@ pub(super) fn late_release<'a>(
             .requests(former.client, (holder.granted().filter(|_| !has_ended)?, violation.at));
         requests.filter(|(_, it)| sent.contains(&it.sent) && it.text != CONTROL).last()
     });
-    late.max_by_key(|(at, _)| *at)
+    late.filter(|(at, it)| !is_rightful_release(history, it.client, *at)).max_by_key(|(at, _)| *at)
+}
+
+/// The holders of a semaphore overlap by design. If the harm needs a fault, and no fault can have taken
+/// this client's permit, then its release is not the cause.
+fn is_rightful_release(history: &History, client: usize, arrived: Time) -> bool {
+    history.is_semaphore
+        && history.injected().next().is_some()
+        && history.faults_of(client, arrived).all(|fault| fault.action.sets_wall_clock())
+}
+
+/// True if two holders are due to the skew that a jump of a server's clock has left. The jump itself
+/// can only end the locks that were requested before it.
+pub(super) fn is_due_to_skew(history: &History, jump: &Disturbance, violation: &Violation) -> bool {
+    let mut holders = history.records.iter().filter(|record| {
+        record.granted().is_some_and(|at| at <= violation.at)
+            && record.calls_of(CallKind::Release).all(|call| call.asked > violation.at)
+    });
+    violation.property == Property::MutualExclusion
+        && (jump.to + history.lease < violation.evident_at
+            || holders.all(|record| record.acquire().is_some_and(|call| call.asked > jump.to)))
 }
 
 /// True if an acquire succeeded with a request that arrived while another client held the lock. That
@@ -171,11 +191,7 @@ impl Signature {
         let faults = faults.filter(|it| it.origin != Origin::Repair);
         let phases = faults.clone().filter_map(|fault| match fault.action {
             action if action.sets_wall_clock() => Some(Condition::WrongClock),
-            // A jump of a server's clock is excused at once, so later harm is due to the skew.
-            Action::JumpServerClock(..)
-                if fault.to + run.history.lease < violation.evident_at
-                    && violation.property == Property::MutualExclusion =>
-            {
+            Action::JumpServerClock(..) if is_due_to_skew(&run.history, fault, violation) => {
                 Some(Condition::WrongClock)
             }
             // What remains of a wrong speed is a wrong reading.

@@ -1,6 +1,7 @@
 //! Histories that differ only in whether they show a bug. The lease is one second, and times are in
 //! milliseconds.
 
+mod blame;
 mod calls;
 mod claims;
 mod excuses;
