@@ -1,5 +1,6 @@
 """aioredlock 0.7.3: the watchdog acquires an expired lock again, even if another client held it
-since. A lock also stays valid for as long as its renewal gets no reply.
+since. The first renewal is scheduled from the reply to the acquire, so one slow reply lets the lock
+expire. A lock also stays valid for as long as its renewal gets no reply.
 
 Usage: aioredlock_valid.py PORT, with a disposable Redis 6.2 or later on 127.0.0.1:PORT.
 """
@@ -28,7 +29,25 @@ def pause_while_another_client_holds_the_lock() -> None:
     command(f"DEL {KEY}")
 
 
+async def acquire_with_slow_reply() -> None:
+    """The reply takes 60% of the lease, and the watchdog then sleeps for as long again."""
+    manager = Aioredlock([f"redis://127.0.0.1:{PORT}"], internal_lock_timeout=2)
+    await manager.unlock(await manager.lock(KEY))  # Connects, and loads the scripts.
+    acquire = asyncio.ensure_future(manager.lock(KEY))
+    while command(f"EXISTS {KEY}") == b":0\r\n":
+        await asyncio.sleep(0)
+    time.sleep(1.2)  # noqa: ASYNC251 (The reply must stay unread.)
+    lock = await acquire
+    await asyncio.sleep(1)
+    is_shared = lock.valid and command(f"SET {KEY} other NX") == b"+OK\r\n"
+    print("BUG: the lock is valid while another client holds it" if is_shared else "ok")
+    command(f"DEL {KEY}")
+    await manager.destroy()
+
+
 async def main() -> None:
+    await acquire_with_slow_reply()
+
     manager = Aioredlock([f"redis://127.0.0.1:{PORT}"], internal_lock_timeout=1)
     lock = await manager.lock(KEY)
     pause_while_another_client_holds_the_lock()
