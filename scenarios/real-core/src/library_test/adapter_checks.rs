@@ -116,8 +116,21 @@ pub(super) fn run(
         let problem = problem.map(|it| if is_fatal { with_story(it, &run) } else { it });
         rows.push(AdapterCheckRow { name: name.to_owned(), problem, is_fatal });
         if is_fatal {
-            break;
+            return Ok((rows, failed));
         }
+    }
+    for index in 0..runner.profile.distinct.len() {
+        let mut other = runner.with_profile(runner.profile.distinct[index].clone());
+        let (other_rows, other_failed) = run(&mut other, lease)?;
+        let entry_point = other.profile.entry_point.as_deref().unwrap_or_default();
+        rows.extend(other_rows.into_iter().filter(|it| it.problem.is_some()).map(|it| {
+            AdapterCheckRow {
+                name: format!("{}, with the entry point `{entry_point}`", it.name),
+                ..it
+            }
+        }));
+        failed.extend(other_failed);
+        runner.profile.distinct[index] = other.profile;
     }
     Ok((rows, failed))
 }

@@ -251,6 +251,7 @@ impl Case {
 
     /// Checks that a case from a file can run with this adapter.
     pub(super) fn validate(&self, profile: &Profile) -> Result<(), String> {
+        let profile = profile.of(self.entry_point.as_deref());
         let features = profile.features;
         let any = |test: &dyn Fn(&Session) -> bool| self.sessions.iter().any(test);
         let is_too_long = |it: &Session| {

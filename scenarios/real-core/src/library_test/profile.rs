@@ -5,6 +5,7 @@ use crate::deployment::KeepsLocks;
 use crate::line_protocol::AdapterDescription;
 use crate::line_protocol::v2::Features;
 use locklab_host::declaration::{Declaration, LockClass};
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
@@ -19,6 +20,10 @@ pub(super) struct Profile {
     pub(super) features: Features,
     /// The declared ways of calling the library, besides the selected one.
     pub(super) other_entry_points: Vec<String>,
+    /// The profiles of those that declare another kind of lock, such as one that renews its lease.
+    pub(super) distinct: Vec<Profile>,
+    /// The entry point that this profile describes, unless that is the selected one.
+    pub(super) entry_point: Option<String>,
     /// True if the answers to `check` are the adapter's, and say nothing about the library.
     pub(super) lacks_check: bool,
     /// True if the adapter ends a wait, and not the library.
@@ -68,6 +73,15 @@ pub(super) struct Profile {
 }
 
 impl Profile {
+    /// The profile by which the cases of an entry point are run and checked.
+    pub(super) fn of(&self, entry_point: Option<&str>) -> Cow<'_, Self> {
+        let Self { failover, is_lease_chosen, .. } = *self;
+        match self.distinct.iter().find(|it| it.entry_point.as_deref() == entry_point) {
+            Some(own) => Cow::Owned(Self { failover, is_lease_chosen, ..own.clone() }),
+            None => Cow::Borrowed(self),
+        }
+    }
+
     pub(super) fn declaration(&self) -> Declaration {
         self.features.declaration(&self.description)
     }

@@ -79,7 +79,7 @@ impl<'a> Subject<'a> {
         let adapter = self.adapter();
         let selected = adapter.about.options.get(ENTRY_POINT).and_then(|it| it.as_str());
         let others = adapter.entry_points().iter().filter(|it| Some(it.as_str()) != selected);
-        Ok(Profile {
+        let profile = Profile {
             other_entry_points: others.cloned().collect(),
             lacks_check: adapter.lacks_check(),
             lacks_timed_acquire: adapter.lacks_timed_acquire(),
@@ -101,6 +101,34 @@ impl<'a> Subject<'a> {
             can_flush: recipe.each().any(|it| it.flush.is_some()),
             can_maintain: deployment.maintenance.is_some(),
             ..Profile::default()
+        };
+        let others = profile.other_entry_points.iter();
+        let distinct = others.filter_map(|it| self.distinct_profile(&profile, it)).collect();
+        Ok(Profile { distinct, ..profile })
+    }
+
+    /// The profile of another entry point, if its declaration differs. If the entry point does not
+    /// work, its cases report that.
+    fn distinct_profile(self, selected: &Profile, entry_point: &str) -> Option<Profile> {
+        let (mut adapter, lease) = (self.adapter().clone(), selected.lease);
+        adapter.about.options.insert(ENTRY_POINT.to_owned(), entry_point.into());
+        let declare = move |environment: &mut dyn Environment| {
+            let setup = setup(&adapter, lease, LOCKS.map(str::to_owned).into());
+            Ok((warm_up(environment, &setup, 0)?, environment.features(0)))
+        };
+        let declared = match self {
+            Self::Virtual(it) => {
+                it.run_fresh(conditions(selected, &Case::new(lease, Vec::new())), declare)
+            }
+            Self::WallClock(it) => it.run(1, |environment| declare(environment)),
+        };
+        let (description, features) = declared.ok()?;
+        ((&description, features) != (&selected.description, selected.features)).then(|| Profile {
+            description,
+            features,
+            other_entry_points: Vec::new(),
+            entry_point: Some(entry_point.to_owned()),
+            ..selected.clone()
         })
     }
 }
@@ -109,6 +137,11 @@ impl<'a> Runner<'a> {
     /// The programs are started on first use.
     pub(super) fn new(subject: Subject<'a>, profile: Profile) -> Self {
         Self { subject, profile, adapter: subject.adapter().clone().into() }
+    }
+
+    /// A runner of the same library with another profile.
+    pub(super) fn with_profile(&self, profile: Profile) -> Self {
+        Self::new(self.subject, profile)
     }
 
     /// Runs a case with one more option, if the adapter loads a file whose path contains one of
@@ -121,7 +154,8 @@ impl<'a> Runner<'a> {
     ) -> Option<History> {
         let Subject::Virtual(library) = self.subject else { return None };
         library.programs().files.keys().find(|file| words.iter().any(|it| file.contains(it)))?;
-        let (mut adapter, profile) = (library.adapter().clone(), self.profile.clone());
+        let mut adapter = library.adapter().clone();
+        let profile = self.profile.of(case.entry_point.as_deref()).into_owned();
         adapter.about.options.insert(option.to_owned(), true.into());
         let (conditions, case) = (conditions(&profile, case), case.clone());
         library
@@ -129,9 +163,13 @@ impl<'a> Runner<'a> {
             .ok()
     }
 
-    fn simulate(&self, library: &VirtualLibrary, case: &Case) -> Result<History, RealError> {
-        let (profile, clients) = (&self.profile, self.profile.clients());
-        let conditions = conditions(profile, case);
+    fn simulate(
+        &self,
+        library: &VirtualLibrary,
+        profile: &Profile,
+        case: &Case,
+    ) -> Result<History, RealError> {
+        let (clients, conditions) = (profile.clients(), conditions(profile, case));
         if case.start == Start::Snapshot && case.entry_point.is_none() {
             let (adapter, extra_uses) = (Arc::clone(&self.adapter), profile.extra_uses);
             let warm_up = WarmUp { adapter, lease: case.lease(), clients, extra_uses };
@@ -165,13 +203,14 @@ impl workload::Runner for Runner<'_> {
     }
 
     fn run(&mut self, case: Case) -> Result<Run, RealError> {
+        let profile = self.profile.of(case.entry_point.as_deref());
         let history = match self.subject {
-            Subject::Virtual(library) => self.simulate(library, &case)?,
-            Subject::WallClock(library) => library.run(self.profile.clients(), |environment| {
-                run_fresh(environment, (&library.adapter, &library.stop), &self.profile, &case)
+            Subject::Virtual(library) => self.simulate(library, &profile, &case)?,
+            Subject::WallClock(library) => library.run(profile.clients(), |environment| {
+                run_fresh(environment, (&library.adapter, &library.stop), &profile, &case)
             })?,
         };
-        Ok(Run { verdict: check(&history, &self.profile), case, history })
+        Ok(Run { verdict: check(&history, &profile), case, history })
     }
 
     fn summary(Run { case, history, .. }: &Run) -> Summary<'_, Case> {

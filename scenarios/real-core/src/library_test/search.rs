@@ -35,6 +35,8 @@ const EXTRA_TWIST_PERCENT: u32 = 6;
 
 /// How often a case is drawn again because it would cost too much. The cheapest one is then run.
 const REDRAWS: usize = 4;
+/// How many cases are drawn to find one that fits its entry point.
+const ENTRY_POINT_DRAWS: usize = 20;
 
 pub(super) struct Search {
     rng: Chance,
@@ -105,7 +107,16 @@ impl Search {
         (main, Case { seed, jitter, backoff, ..case })
     }
 
+    /// Draws a case that uses only what its entry point declares.
     fn draw(&mut self, main: Twist, profile: &Profile, lease: Duration) -> Case {
+        let mut cases =
+            std::iter::repeat_with(|| self.draw_any(main, profile, lease)).take(ENTRY_POINT_DRAWS);
+        cases
+            .find(|it| profile.distinct.is_empty() || it.validate(profile).is_ok())
+            .unwrap_or_else(|| Generator { rng: &mut self.rng, profile }.random_case(lease))
+    }
+
+    fn draw_any(&mut self, main: Twist, profile: &Profile, lease: Duration) -> Case {
         let mut generator = Generator { rng: &mut self.rng, profile };
         let pool = match generator.rng.below(10) {
             0..3 => &[][..],

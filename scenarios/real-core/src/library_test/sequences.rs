@@ -45,8 +45,8 @@ pub(super) fn cases(profile: &Profile, lease: Duration) -> (Vec<Case>, Vec<Case>
     plain.splice(0..0, contests);
     // Entry points differ most in how they give up and clean up.
     for entry_point in &profile.other_entry_points {
-        let cases =
-            plain_outcomes(profile).into_iter().map(|it| sequence(profile, lease, &it, Idles));
+        let own = profile.of(Some(entry_point));
+        let cases = plain_outcomes(&own).into_iter().map(|it| sequence(&own, lease, &it, Idles));
         plain.splice(0..0, cases.map(|it| Case { entry_point: Some(entry_point.clone()), ..it }));
     }
     let (mut faulty, to_case) =

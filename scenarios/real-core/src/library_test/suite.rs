@@ -66,7 +66,7 @@ pub(super) fn case(profile: &Profile, lease: Duration, mut sessions: Workload) -
         extend_every: first.extend_every,
         ..Session::new(client, 0, hold)
     }));
-    Case::new(lease, sessions)
+    Case { entry_point: profile.entry_point.clone(), ..Case::new(lease, sessions) }
 }
 
 /// Turns the clients into threads of the first.
