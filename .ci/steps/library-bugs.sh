@@ -28,7 +28,8 @@ python3 scenarios/library-bugs/run.py --locklab "$PWD/target/release/locklab" --
 # A sample of the seeded mistakes, and a valid design.
 python3 scenarios/library-bugs/seeded/score.py --locklab target/release/locklab --work "$scratch/seeded" --runs 100 \
     renewed.gives-up-at-first-error renewed.trusts-two-leases renewed.error-skips-release fixed.only-first-name-tested \
-    fixed.ignores-timeout connection.check-is-a-flag fair-semaphore.prunes-on-release quorum.one-error-fails-the-acquire
+    fixed.ignores-timeout connection.check-is-a-flag fair-semaphore.prunes-on-release quorum.one-error-fails-the-acquire \
+    fixed.second-entry-point-never-renews
 
 # A finding names the faulty line, survives a harmless change to the library, and passes once it is fixed.
 expect() {
@@ -51,3 +52,8 @@ expect 0 'nearby cases pass too' replay "$finding" --option variant=ping
 echo '"stall, fault in acquire after SETNX" = "known"' > "$scratch/accepted.toml"
 expect 1 'in acquire after GETSET' test scenarios/library-bugs/teamlock --option variant=rewrite \
     --accept "$scratch/accepted.toml" --runs 50 --jobs 1 --time 10m --out "$scratch"
+
+# A wrong declaration of the second entry point stops the test.
+adapter=$scratch/seeded/fixed.second-entry-point-never-renews
+sed --in-place 's/renews = notifies = True/reentrant = &/' "$adapter/renewed.py"
+expect 2 'reentrant as declared, with the entry point .renewed' test "$adapter" --runs 20 --jobs 1 --time 10m --out "$scratch"

@@ -21,6 +21,7 @@
 
 mod adapter_checks;
 mod artifact;
+mod blame;
 mod boundaries;
 mod capacity;
 mod case;

@@ -1,8 +1,9 @@
 //! Describes a violation as a finding.
 
+use super::blame::late_release;
 use super::checker::Violation;
 use super::runner::Run;
-use super::signature::{Signature, late_release};
+use super::signature::Signature;
 use super::story::{sharing, story_of};
 use crate::campaign::story;
 use locklab_scenarios_core::test_report::{Cause, TestFinding};

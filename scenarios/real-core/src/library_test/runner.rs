@@ -4,7 +4,7 @@ use super::artifact::TestArtifact;
 use super::case::{Case, LOCKS, Start};
 use super::checker::{Verdict, Violation, check};
 use super::confirm::{confirm, recurrence, same_harm_with_fewer_faults};
-use super::driver::{self, Setup, warm_up};
+use super::driver::{self, Setup, initialise, warm_up};
 use super::finding::finding;
 use super::history::History;
 use super::preparation::{JVM_USES, WarmUp};
@@ -108,13 +108,13 @@ impl<'a> Subject<'a> {
     }
 
     /// The profile of another entry point, if its declaration differs. If the entry point does not
-    /// work, its cases report that.
+    /// start, none of its cases does either, and they report that.
     fn distinct_profile(self, selected: &Profile, entry_point: &str) -> Option<Profile> {
         let (mut adapter, lease) = (self.adapter().clone(), selected.lease);
         adapter.about.options.insert(ENTRY_POINT.to_owned(), entry_point.into());
         let declare = move |environment: &mut dyn Environment| {
             let setup = setup(&adapter, lease, LOCKS.map(str::to_owned).into());
-            Ok((warm_up(environment, &setup, 0)?, environment.features(0)))
+            Ok((initialise(environment, &setup, 0, &mut Vec::new())?, environment.features(0)))
         };
         let declared = match self {
             Self::Virtual(it) => {

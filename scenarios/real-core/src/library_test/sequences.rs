@@ -43,10 +43,13 @@ pub(super) fn cases(profile: &Profile, lease: Duration) -> (Vec<Case>, Vec<Case>
     let mut plain = follow(plain_outcomes(profile));
     let contests = contests(profile).into_iter().map(|it| suite::case(profile, lease, it));
     plain.splice(0..0, contests);
-    // Entry points differ most in how they give up and clean up.
+    // Entry points differ most in how they give up, clean up and renew.
     for entry_point in &profile.other_entry_points {
         let own = profile.of(Some(entry_point));
         let cases = plain_outcomes(&own).into_iter().map(|it| sequence(&own, lease, &it, Idles));
+        let holder = long_holder(&own, 0, 0);
+        let late_probe = probe(1, holder.hold - 200);
+        let cases = cases.chain([suite::case(&own, lease, vec![holder, late_probe])]);
         plain.splice(0..0, cases.map(|it| Case { entry_point: Some(entry_point.clone()), ..it }));
     }
     let (mut faulty, to_case) =

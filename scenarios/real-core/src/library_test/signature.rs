@@ -6,13 +6,13 @@
 //! if a call failed after the same request, whichever fault made it fail. That is a guess, so a case
 //! that differs in its rule or its request is kept as a variant of the finding.
 
+use super::blame::{is_due_to_skew, is_undisturbed, late_release};
 use super::case::{Action, BRIEF, Phase, Start};
 use super::checker::Violation;
 use super::confirm::is_stall;
-use super::history::{CallKind, Disturbance, History, Message, Origin, Outcome, Record, Role};
+use super::history::{Disturbance, History, Message, Origin, Outcome, Record, Role};
 use super::runner::Run;
 use crate::campaign::findings;
-use crate::line_protocol::ReleaseOutcome;
 use crate::virtual_time::wire::CONTROL;
 use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::{Cause, Harm, Property, TestFinding};
@@ -90,78 +90,6 @@ fn command(history: &History, fault: &Disturbance, request: &Message) -> Option<
     is_name.then(|| word.to_owned())
 }
 
-/// The request with which one client's release reached the servers while another held the lock, if
-/// the violation is a harm that this could have done.
-pub(super) fn late_release<'a>(
-    history: &'a History,
-    violation: &Violation,
-) -> Option<(Time, &'a Message)> {
-    use Property::{HolderKeepsLock, MutualExclusion, OwnerIsolation, UsableGrant};
-    matches!(
-        violation.rule(),
-        (HolderKeepsLock | MutualExclusion | OwnerIsolation | UsableGrant, None)
-    )
-    .then_some(())?;
-    let pairs =
-        history.records.iter().flat_map(|it| history.records.iter().map(move |other| (it, other)));
-    let pairs = pairs.filter(|(a, b)| a.client != b.client && a.conflicts_with(b));
-    let late = pairs.filter_map(|(former, holder)| {
-        let release = former.calls_of(CallKind::Release).next()?;
-        holder.granted().filter(|at| former.acquire().is_some_and(|call| call.asked < *at))?;
-        (!is_granted_over(history, former, holder)).then_some(())?;
-        let sent = release.asked..=release.answered.unwrap_or(history.end);
-        // A holder that has released its lock since then was not harmed.
-        let has_ended = holder.calls_of(CallKind::Release).any(|it| {
-            it.asked < violation.at && it.outcome == Outcome::Released(ReleaseOutcome::Done)
-        });
-        let requests = history
-            .requests(former.client, (holder.granted().filter(|_| !has_ended)?, violation.at));
-        requests.filter(|(_, it)| sent.contains(&it.sent) && it.text != CONTROL).last()
-    });
-    late.filter(|(at, it)| !is_rightful_release(history, it.client, *at)).max_by_key(|(at, _)| *at)
-}
-
-/// The holders of a semaphore overlap by design. If the harm needs a fault, and no fault can have taken
-/// this client's permit, then its release is not the cause.
-fn is_rightful_release(history: &History, client: usize, arrived: Time) -> bool {
-    history.is_semaphore
-        && history.injected().next().is_some()
-        && history.faults_of(client, arrived).all(|fault| fault.action.sets_wall_clock())
-}
-
-/// True if two holders are due to the skew that a jump of a server's clock has left. The jump itself
-/// can only end the locks that were requested before it.
-pub(super) fn is_due_to_skew(history: &History, jump: &Disturbance, violation: &Violation) -> bool {
-    let mut holders = history.records.iter().filter(|record| {
-        record.granted().is_some_and(|at| at <= violation.at)
-            && record.calls_of(CallKind::Release).all(|call| call.asked > violation.at)
-    });
-    violation.property == Property::MutualExclusion
-        && (jump.to + history.lease < violation.evident_at
-            || holders.all(|record| record.acquire().is_some_and(|call| call.asked > jump.to)))
-}
-
-/// True if an acquire succeeded with a request that arrived while another client held the lock. That
-/// request did the harm, and not the release that follows it.
-fn is_granted_over(history: &History, taker: &Record, holder: &Record) -> bool {
-    holder.granted().zip(taker.granted()).is_some_and(|span| {
-        history.requests(taker.client, span).any(|(_, request)| request.text != CONTROL)
-    })
-}
-
-/// True if no fault can have delayed the release that sent this request, or made it fail.
-fn is_undisturbed(history: &History, request: &Message) -> bool {
-    let records = history.records.iter().filter(|record| record.client == request.client);
-    let releases = records.flat_map(|record| record.calls_of(CallKind::Release));
-    let began = releases.map(|call| call.asked).filter(|at| *at <= request.sent).max();
-    history.faults_of(request.client, request.sent + history.ticks(BRIEF)).all(|fault| match fault
-        .action
-    {
-        Action::Pause(_) => Some(fault.to) <= began,
-        action => !action.interrupts(),
-    })
-}
-
 /// The request that most likely decided a violation, when it arrived, and why it did.
 pub(super) fn decisive_request<'a>(
     history: &'a History,
@@ -191,9 +119,7 @@ impl Signature {
         let faults = faults.filter(|it| it.origin != Origin::Repair);
         let phases = faults.clone().filter_map(|fault| match fault.action {
             action if action.sets_wall_clock() => Some(Condition::WrongClock),
-            Action::JumpServerClock(..) if is_due_to_skew(&run.history, fault, violation) => {
-                Some(Condition::WrongClock)
-            }
+            _ if is_due_to_skew(&run.history, fault, violation) => Some(Condition::WrongClock),
             // What remains of a wrong speed is a wrong reading.
             Action::ClockRate(..) if fault.to + run.history.lease < violation.evident_at => {
                 Some(Condition::WrongClock)
