@@ -139,9 +139,12 @@ impl<R: Runner> Findings<R> {
         };
         let (members, known) = (&mut self.groups[position].members, &mut reported[position]);
         known.occurrences += 1;
+        // Each signature has a saved case, so that a team can examine it before accepting it.
+        let names = known.signatures();
+        let has_new_name = text.signatures().into_iter().any(|name| !names.contains(&name));
         let is_extended = known.add_signatures_of(&text);
         let is_variant = !members.iter().any(|member| member.cause.covers(&new.cause));
-        if is_variant {
+        if is_variant || has_new_name && is_extended {
             known.add_variant(&text);
             R::add_variant(&mut members[0].artifact, new.artifact.clone());
         }

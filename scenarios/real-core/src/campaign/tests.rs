@@ -2,7 +2,7 @@
 
 use super::budget::Budget;
 use super::fault::Action::{self, Cancel, Crash, Pause, PowerOff, Reset};
-use super::findings::Cause;
+use super::findings::{Cause, Finding, Findings};
 use super::replay::Outcome;
 use super::run::{Plan, run};
 use super::schedule::{Job, Source};
@@ -98,6 +98,10 @@ impl Runner for &Bench {
     }
 
     fn cause(_: &Witness<Self>) {}
+
+    fn add_variant(artifact: &mut Faults, variant: Faults) {
+        artifact.extend(variant);
+    }
 
     fn describe(&self, Witness { run, .. }: &Witness<Self>) -> (TestFinding, Faults) {
         let what = (Property::NoLeak, format!("{run:?}"));
@@ -217,6 +221,22 @@ fn one_cause_is_one_finding_and_the_search_avoids_it() {
     let (report, log) = test(&timed(HOUR), &standard, &[&[Pause(5000)], &[Reset]]);
     assert_eq!(Vec::from_iter(report.findings.iter().map(|it| it.occurrences)), [2]);
     assert_eq!(log[log.len() - 2..], ["[Pause(3000), Crash]", "[Reset]"]);
+}
+
+#[test]
+fn a_finding_saves_one_case_for_each_of_its_signatures() {
+    let (mut findings, mut reported) = (Findings::<&Bench>::new(), Vec::new());
+    let mut add = |fault, signature| {
+        let mut text =
+            story::finding((Property::NoLeak, String::new()), [].into_iter(), Vec::new());
+        text.add_signature(signature, None);
+        let new =
+            Finding { cause: (), case: vec![fault], artifact: vec![fault], is_accepted: false };
+        findings.add(new, text, &mut reported).map(|(_, artifact)| artifact.clone())
+    };
+    assert_eq!(add(Crash, "in acquire"), Some(vec![Crash]));
+    assert_eq!(add(Cancel, "in acquire"), None);
+    assert_eq!(add(Reset, "in release"), Some(vec![Crash, Reset]));
 }
 
 #[test]
