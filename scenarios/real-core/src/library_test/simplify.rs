@@ -28,6 +28,14 @@ pub(super) fn simplifications(case: &Case, lease: Duration) -> Vec<Case> {
     add(&|it| {
         it.sessions.iter_mut().for_each(|session| (session.lock, session.also) = (None, Vec::new()))
     });
+    // With one name, a session inside another would wait for its own lock.
+    if case.sessions.iter().any(|session| session.inside) {
+        add(&|it| {
+            for session in &mut it.sessions {
+                (session.lock, session.also, session.inside) = (None, Vec::new(), false);
+            }
+        });
+    }
     if case.sessions.iter().all(|session| session.lock.is_none()) && case.lease() == lease {
         add(&|it| it.start = Start::Snapshot);
     }
@@ -63,4 +71,18 @@ pub(super) fn simplifications(case: &Case, lease: Duration) -> Vec<Case> {
         });
     }
     all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sessions_that_nest_two_names_are_tried_in_turn_on_one() {
+        let lease = Duration::from_secs(2);
+        let (first, second) = (Session::new(0, 0, 100), Session::new(0, 50, 100));
+        let outer = Session { lock: Some("L2".to_owned()), ..first.clone() };
+        let nested = Case::new(lease, vec![outer, Session { inside: true, ..second.clone() }]);
+        assert!(simplifications(&nested, lease).contains(&Case::new(lease, vec![first, second])));
+    }
 }
