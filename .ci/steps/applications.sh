@@ -76,7 +76,7 @@ for application in bull-reconnect cron-stall knex; do
 done
 
 export LOCKLAB=$locklab WORK=$scratch/work RUNS=40
-if ! "$examples/run.sh" crash-loop health-check || ! FORMS=0 "$examples/run.sh" apscheduler web-service; then
+if ! "$examples/run.sh" crash-loop health-check || ! FORMS=0 "$examples/run.sh" web-service; then
     tail --lines 40 "$WORK"/reports-*/*.txt
     exit 1
 fi

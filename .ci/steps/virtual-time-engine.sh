@@ -11,7 +11,7 @@ cppcheck --quiet --error-exitcode=1 --enable=warning,portability --inline-suppr 
 
 need ip iproute2
 need mkfs.ext4 e2fsprogs
-tests=$(cargo test --locked --profile "${PROFILE:-dev}" --test engine --no-run 2>&1 |
+tests=$(cargo test --locked --profile "${PROFILE:-release}" --test engine --no-run 2>&1 |
     sed -n 's/.*Executable .*(\(.*\))$/\1/p')
 "$tests" --quiet --ignored a_real_
 
