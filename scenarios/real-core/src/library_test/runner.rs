@@ -10,7 +10,7 @@ use super::history::History;
 use super::preparation::{JVM_USES, WarmUp};
 use super::profile::Profile;
 use super::signature::Signature;
-use super::simplify::simplifications;
+use super::simplify::{simplifications, with_one_name};
 use super::sources::with_sources;
 use crate::campaign::shrink::Shrunk;
 use crate::campaign::workload::{self, Case as _, Summary, Witness};
@@ -219,7 +219,18 @@ impl workload::Runner for Runner<'_> {
     }
 
     fn confirm(&mut self, witness: Witness<Self>) -> Result<Option<Witness<Self>>, RealError> {
-        Ok((witness.violation.excuse.is_some() || confirm(self, &witness.run)?).then_some(witness))
+        if witness.violation.excuse.is_some() {
+            return Ok(Some(witness));
+        }
+        if !confirm(self, &witness.run)? {
+            return Ok(None);
+        }
+        // Shrinking can be cut short, and the names must not be blamed if one name is enough.
+        let is_suspect = self.is_deterministic() && witness.case().contended_locks().len() > 1;
+        let control = is_suspect.then(|| with_one_name(witness.case().clone()));
+        let simpler = control.and_then(|case| self.reproduce(case, &witness));
+        let simpler = simpler.filter(|it| confirm(self, &it.run).unwrap_or(false));
+        Ok(Some(simpler.unwrap_or(witness)))
     }
 
     fn reproduce(&mut self, case: Case, like: &Witness<Self>) -> Option<Witness<Self>> {

@@ -7,6 +7,14 @@ use std::time::Duration;
 /// With more sessions than this, groups of them are removed first.
 const FEW_SESSIONS: usize = 6;
 
+/// The same sessions on one lock. None is inside another, where it would wait for its own lock.
+pub(super) fn with_one_name(mut case: Case) -> Case {
+    for session in &mut case.sessions {
+        (session.lock, session.also, session.inside) = (None, Vec::new(), false);
+    }
+    case
+}
+
 /// The cases that are one step simpler, with the largest steps first. `lease` has a snapshot.
 pub(super) fn simplifications(case: &Case, lease: Duration) -> Vec<Case> {
     let mut all = Vec::new();
@@ -25,17 +33,7 @@ pub(super) fn simplifications(case: &Case, lease: Duration) -> Vec<Case> {
     if case.has_short_lease() {
         add(&|it| (it.lease_ms, it.patience) = (lease.as_millis() as u64, 1));
     }
-    add(&|it| {
-        it.sessions.iter_mut().for_each(|session| (session.lock, session.also) = (None, Vec::new()))
-    });
-    // With one name, a session inside another would wait for its own lock.
-    if case.sessions.iter().any(|session| session.inside) {
-        add(&|it| {
-            for session in &mut it.sessions {
-                (session.lock, session.also, session.inside) = (None, Vec::new(), false);
-            }
-        });
-    }
+    add(&|it| *it = with_one_name(it.clone()));
     if case.sessions.iter().all(|session| session.lock.is_none()) && case.lease() == lease {
         add(&|it| it.start = Start::Snapshot);
     }
