@@ -87,7 +87,11 @@ pub(super) fn is_due_to_skew(
         let release = record.calls_of(CallKind::Release).next_back();
         let sent = granted..=release.and_then(|call| call.answered).unwrap_or(history.end);
         let mut requests = history.requests(record.client, (first_grant, violation.at));
-        requests.any(|(_, it)| sent.contains(&it.sent) && it.names(&record.lock))
+        // A request may refer to the lock by a hash or a session.
+        let is_release =
+            |it: &Message| it.text != CONTROL && release.is_some_and(|call| call.asked <= it.sent);
+        requests
+            .any(|(_, it)| sent.contains(&it.sent) && (it.names(&record.lock) || is_release(it)))
     };
     violation.harm == Some(Harm::TwoHolders)
         && holders.clone().any(|(record, _)| fault.affects(record.client))

@@ -31,7 +31,7 @@ fn overlap_after(request_at: u64, fault: Disturbance) -> (History, Violation) {
     let rivals = vec![holder(1, (2200, 2200, 2900)), holder(2, (2500, 2500, 2800))];
     let violation = check(&history(rivals.clone(), &[]), &renewed_lease()).bug().cloned();
     let records = [vec![holder(0, (0, 0, request_at))], rivals].concat();
-    let log = vec![request(request_at, "DEL L1")];
+    let log = vec![request(request_at, "DEL 5f3a")];
     (History { log, ..history(records, &[fault]) }, violation.unwrap())
 }
 
