@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Lints all Rust code: the workspace, the example crates and the fuzz targets.
+# Lints all Rust code: the workspace, the example crates, the adapter kit and the fuzz targets.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
@@ -9,26 +9,49 @@ trap 'rm -rf "$scratch"' EXIT
 export CARGO_TARGET_DIR=$PWD/target
 json=(--locked --message-format json-render-diagnostics)
 cargo clippy "${json[@]}" --workspace --lib --bins --examples --tests --benches --test '*' -- -D warnings > "$scratch/build.json"
+(cd reports/examples/tokio && cargo fmt --check)
 (cd reports/examples/async && cargo fmt --check && cargo clippy --locked --workspace --all-targets -- -D warnings)
 (cd scenarios/applications/benchmark/tokio-slow-call && cargo fmt --check && cargo clippy --locked -- -D warnings)
 # A check links nothing, so it does not need libFuzzer.
 CUSTOM_LIBFUZZER_PATH=/dev/null cargo check "${json[@]}" --manifest-path reports/fuzz/Cargo.toml --package libfuzzer-sys >> "$scratch/build.json"
+cargo check "${json[@]}" --manifest-path reports/examples/tokio/Cargo.toml -p postgres-lock -p rslock-using -p rslock > "$scratch/clients.json"
 
-# Cargo would check all of Locklab again for each of the other two packages, so they use the workspace's metadata.
+# use_crates BUILD CRATE...: lets `lint` import these crates from the metadata of that build.
 externs=()
-for crate in locklab locklab_protocols locklab_scenarios libfuzzer_sys serde_json tempfile toml; do
-    externs+=(--extern "$crate=$(grep '"kind":\["lib"\].*"test":false}' "$scratch/build.json" |
-        grep --only-matching "[^\"]*/lib$crate-[0-9a-f]*\.rmeta" | tail --lines 1)")
-done
+use_crates() {
+    for crate in "${@:2}"; do
+        externs+=(--extern "$crate=$(grep '"kind":\["lib"\].*"test":false}' "$scratch/$1.json" |
+            grep --only-matching "[^\"]*/lib$crate-[0-9a-f]*\.rmeta" | tail --lines 1)")
+    done
+}
 
-# lint DIRECTORY CRATE FILE...: lints a package's library, and the programs that use it.
+# lint DIRECTORY CRATE FILE...: lints a package's library, if it has one, and its programs.
 lint() (
     export CARGO_MANIFEST_DIR=$PWD/$1
     clippy=(clippy-driver --edition 2024 --emit metadata --out-dir "$scratch" -D warnings -L dependency=target/debug/deps "${externs[@]}")
-    "${clippy[@]}" --crate-type lib --crate-name "$2" "$1/src/lib.rs"
-    for file in "$1/src/lib.rs" "${@:3}"; do
-        "${clippy[@]}" --test --crate-name program --extern "$2=$scratch/lib$2.rmeta" "$file"
+    if [ -f "$1/src/lib.rs" ]; then
+        "${clippy[@]}" --crate-type lib --crate-name "$2" "$1/src/lib.rs"
+        clippy+=(--extern "$2=$scratch/lib$2.rmeta")
+        set -- "$@" "$1/src/lib.rs"
+    fi
+    for file in "${@:3}"; do
+        "${clippy[@]}" --test --crate-name program "$file"
     done
 )
+
+# Cargo would check all of Locklab again for each of the other packages, so they use the workspace's metadata.
+use_crates build locklab locklab_protocols locklab_scenarios libfuzzer_sys nix serde serde_json tempfile toml
 lint reports/examples/row-lock row_lock reports/examples/row-lock/{src/main,tests/*}.rs
 lint reports/fuzz locklab_fuzz reports/fuzz/fuzz_targets/*.rs
+
+# Code on tokio may read the clock.
+export CLIPPY_CONF_DIR=$PWD/reports/examples/tokio
+use_crates clients rslock tokio_postgres
+(
+    use_crates build tokio
+    lint scenarios/kits/rust locklab_adapter scenarios/kits/rust/lock.rs scenarios/adapters/rslock/src/main.rs
+)
+use_crates clients tokio
+# The workspace's test `kit` includes the third example, `redis-lease`.
+lint reports/examples/tokio/postgres-lock postgres_lock reports/examples/tokio/postgres-lock/tests/*.rs
+lint reports/examples/tokio/rslock-using rslock_using reports/examples/tokio/rslock-using/{examples,tests}/*.rs

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Lints and tests the example crates of the Rust kit, with the dependency line that users have.
+# Tests the example crates of the Rust kit, with the dependency line that users have.
 # It needs Redis and PostgreSQL. `cargo test --test kit` runs one of them on the workspace's own build.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -13,7 +13,7 @@ trap 'rm -rf "$scratch"' EXIT
 
 # In a copy, the workspace's flags do not apply, and failures are not saved in the repository.
 export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$root/target/tokio}
-cp -r reports/examples/tokio/. .rustfmt.toml "$scratch"
+cp -r reports/examples/tokio/. "$scratch"
 cd "$scratch"
 sed -i "s|\"../../..\"|\"$root/reports\"|" ./*/Cargo.toml
 
@@ -24,8 +24,6 @@ if grep --extended-regexp '^(locklab-(locks-[a-z]+|models|formats|cli)|madsim) '
     exit 1
 fi
 
-cargo fmt --check
-cargo clippy --locked --quiet --workspace --all-targets -- -D warnings
 cargo test --locked --quiet --workspace --test faults
 
 # The default budget finds a deadline that counts from the reply, behind the messages that load a script.
