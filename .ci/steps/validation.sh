@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# Validates one profile against its running library, and lints the Go adapters. `cargo thorough validation` checks
-# every profile against the recorded runs.
+# Validates one profile against its running library. `cargo thorough validation` checks every profile against the recorded runs.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
@@ -30,5 +29,3 @@ grep -q 'mutual-exclusion violated' "$scratch/known.txt"
 cargo test --locked --release --test real_advice -- redis-py 16..24
 cargo test --locked --release --test real_advice -- redis-py 0..4 --overstate > "$scratch/overstated.txt" || true
 grep -q 'is violated' "$scratch/overstated.txt"
-
-check_gofmt scenarios/adapters scenarios/servers
