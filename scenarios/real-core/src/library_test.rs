@@ -35,6 +35,7 @@ mod failover;
 mod finding;
 mod follow_up;
 mod history;
+mod names;
 mod neighbours;
 mod pairs;
 mod plan;

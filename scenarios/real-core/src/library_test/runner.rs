@@ -7,10 +7,11 @@ use super::confirm::{confirm, recurrence, same_harm_with_fewer_faults};
 use super::driver::{self, Setup, initialise, warm_up};
 use super::finding::finding;
 use super::history::History;
+use super::names::controls;
 use super::preparation::{JVM_USES, WarmUp};
 use super::profile::Profile;
 use super::signature::Signature;
-use super::simplify::{simplifications, with_one_name};
+use super::simplify::simplifications;
 use super::sources::with_sources;
 use crate::campaign::shrink::Shrunk;
 use crate::campaign::workload::{self, Case as _, Summary, Witness};
@@ -226,10 +227,11 @@ impl workload::Runner for Runner<'_> {
             return Ok(None);
         }
         // Shrinking can be cut short, and the names must not be blamed if one name is enough.
-        let is_suspect = self.is_deterministic() && witness.case().contended_locks().len() > 1;
-        let control = is_suspect.then(|| with_one_name(witness.case().clone()));
-        let simpler = control.and_then(|case| self.reproduce(case, &witness));
-        let simpler = simpler.filter(|it| confirm(self, &it.run).unwrap_or(false));
+        let controls = controls(witness.case(), &witness.run.history);
+        let is_deterministic = self.is_deterministic();
+        let simpler = controls.into_iter().filter(|_| is_deterministic).find_map(|case| {
+            self.reproduce(case, &witness).filter(|it| confirm(self, &it.run).unwrap_or(false))
+        });
         Ok(Some(simpler.unwrap_or(witness)))
     }
 

@@ -1,19 +1,12 @@
 //! The simpler variants of a case.
 
 use super::case::{Case, LEASE, Session, Start};
+use super::names::with_one_name;
 use crate::line_protocol::v2::Mode;
 use std::time::Duration;
 
 /// With more sessions than this, groups of them are removed first.
 const FEW_SESSIONS: usize = 6;
-
-/// The same sessions on one lock. None is inside another, where it would wait for its own lock.
-pub(super) fn with_one_name(mut case: Case) -> Case {
-    for session in &mut case.sessions {
-        (session.lock, session.also, session.inside) = (None, Vec::new(), false);
-    }
-    case
-}
 
 /// The cases that are one step simpler, with the largest steps first. `lease` has a snapshot.
 pub(super) fn simplifications(case: &Case, lease: Duration) -> Vec<Case> {

@@ -6,6 +6,7 @@ mod calls;
 mod claims;
 mod excuses;
 mod guarantees;
+mod names;
 mod properties;
 mod refusals;
 
