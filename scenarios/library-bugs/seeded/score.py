@@ -84,16 +84,16 @@ def check_coverage() -> None:
             raise ValueError(f"no variant expects only `{rule}`; add one to variants.toml")
 
 
-def score(name: str, arguments: argparse.Namespace) -> bool:
+def score(name: str, report: Table) -> bool:
     """Prints a variant's row, and returns whether its result is right."""
-    report, expected = report_of(name, arguments), VARIANTS[name].get("expect")
+    expected = VARIANTS[name].get("expect")
     found = [rule_of(finding) for finding in report["findings"]]
     broken = {*found, *(finding["guarantee"] for finding in report["findings"])}
     is_right = bool(broken & {*expected}) if expected else not found
     runs = report["suite"]["done"] + report["boundaries"]["done"] + report["search_runs"]
     result = "ok" if is_right else "MISSED" if expected else "FALSE ALARM"
     row = [name, ", ".join(found) or "none", str(runs), f"{report['seconds']:.0f} s", result]
-    print(f"| {' | '.join(row)} |\n", end="", flush=True)
+    print(f"| {' | '.join(row)} |", flush=True)
     return is_right
 
 
@@ -119,7 +119,8 @@ def main() -> int:
 
     print("| Variant | Finding | Runs | Time | Result |\n| --- | --- | --- | --- | --- |")
     with ThreadPoolExecutor(arguments.jobs) as pool:
-        results = list(pool.map(lambda name: (name, score(name, arguments)), names))
+        reports = pool.map(lambda name: (name, report_of(name, arguments)), names)
+        results = [(name, score(name, report)) for name, report in reports]
     mistakes = [is_right for name, is_right in results if "mistakes" in groups(name)]
     valid = [is_right for name, is_right in results if "valid" in groups(name)]
     print(f"\nFound {sum(mistakes)} of {len(mistakes)} mistakes.")
