@@ -1,6 +1,6 @@
-// rueidislock 1.0.80: after one slow reply, a waiter sleeps although the lock is free. A client
-// whose clock is behind the server's is granted a lock that has expired already. A holder
-// that is cut off keeps its context after the lock has passed on.
+// rueidislock 1.0.80: after one slow reply or an outage, a waiter sleeps although the lock is
+// free. A client whose clock is behind the server's is granted a lock that has expired already.
+// A holder that is cut off keeps its context after the lock has passed on.
 //
 // Usage: go run rueidis_lock.go PORT AHEAD_PORT, with disposable Redis servers on 127.0.0.1. The
 // second one's clock must be ahead: start it with FAKETIME=+10s and
@@ -21,7 +21,7 @@ import (
 	"github.com/redis/rueidis/rueidislock"
 )
 
-var delaysNextWrite atomic.Bool
+var delaysNextWrite, dropsDials atomic.Bool
 
 // lastConn is the newest connection, and cutConn one whose traffic is lost.
 var lastConn, cutConn atomic.Value
@@ -48,6 +48,10 @@ func (c slowConn) Read(bytes []byte) (int, error) {
 
 func connect(port string) rueidislock.Locker {
 	dial := func(address string, dialer *net.Dialer, _ *tls.Config) (net.Conn, error) {
+		if dropsDials.Load() {
+			time.Sleep(dialer.Timeout)
+			return nil, os.ErrDeadlineExceeded
+		}
 		conn, err := dialer.Dial("tcp", address)
 		if err == nil {
 			lastConn.Store(conn)
@@ -62,6 +66,28 @@ func connect(port string) rueidislock.Locker {
 		log.Fatal(err)
 	}
 	return locker
+}
+
+// waitThroughOutage breaks the connection of a waiter for three leases. The holder releases afterwards.
+func waitThroughOutage(port string) error {
+	_, release, err := connect(port).WithContext(context.Background(), "outage")
+	if err != nil {
+		log.Fatal(err)
+	}
+	waiter := connect(port)
+	go func() {
+		time.Sleep(time.Second)
+		dropsDials.Store(true)
+		lastConn.Load().(net.Conn).Close()
+		time.Sleep(15 * time.Second)
+		dropsDials.Store(false)
+		time.Sleep(time.Second)
+		release()
+	}()
+	deadline, cancel := context.WithTimeout(context.Background(), 40*time.Second)
+	defer cancel()
+	_, _, err = waiter.WithContext(deadline, "outage")
+	return err
 }
 
 func main() {
@@ -94,6 +120,12 @@ func main() {
 	_, _, second := connect(os.Args[2]).TryWithContext(context.Background(), "job")
 	if first == nil && second == nil {
 		fmt.Println("BUG: two clients were granted the lock")
+	} else {
+		fmt.Println("ok")
+	}
+
+	if err := waitThroughOutage(os.Args[1]); err != nil {
+		fmt.Println("BUG: the waiter was not granted the released lock:", err)
 	} else {
 		fmt.Println("ok")
 	}
