@@ -9,7 +9,7 @@
 #   WORK      the directory for builds and reports (target/applications)
 #   FORMS     the values of FIXED to test ("0 1")
 #   RUNS      a limit on the runs of each test
-#   JOBS      the threads of each test. With 1, the runs to a finding do not depend on the machine.
+#   JOBS      the threads of each test. With 1, the runs to a finding do not depend on the machine's speed.
 #
 # It needs the servers of reports/scripts/install-servers.sh, curl, Go, npm, a JDK, Maven, and the packages in apscheduler/requirements.txt.
 # Its Python needs redis, psycopg and PyMySQL.
