@@ -9,6 +9,7 @@
 //! the world passes handles to them.
 
 mod connections;
+mod deadlines;
 mod explore;
 mod faults;
 mod group_commit;
@@ -42,7 +43,8 @@ use crate::stop::runs_are_stopped;
 use crate::survey::Surveyor;
 use crate::trace::Trace;
 use connections::Connections;
-use locklab_core::contract::{Event, StorageEvent, forgo_node_copies};
+use deadlines::Deadlines;
+use locklab_core::contract::{Event, Guarantee, StorageEvent, forgo_node_copies};
 use locklab_core::id::{ClientId, NodeId, ServerId};
 use locklab_core::spec::Verdict;
 use locklab_core::system::{AnySystem, MessageHandle, PendingEffect, SystemBuilder, TimerHandle};
@@ -97,8 +99,10 @@ pub(crate) struct World {
     surveyor: Option<Box<Surveyor>>,
     /// The trigger events so far, if an exploration records them.
     events: Option<Vec<TriggerEvent>>,
-    /// The first fault that destroyed synced data.
-    data_loss: Option<usize>,
+    /// Absent in a run without faults, in which the observer does not follow the holders.
+    deadlines: Option<Box<Deadlines>>,
+    /// The nodes that have lost synced data, each with the fault that destroyed it.
+    data_losses: Vec<(NodeId, usize)>,
     /// The description of the panic that ends the run.
     panic: Option<String>,
     generations: u64,
@@ -119,7 +123,9 @@ impl World {
         let clients = (0..plan.clients).map(|index| NodeId::Client(ClientId::at(index)));
         let ids: Vec<NodeId> = servers.chain(clients).chain([NodeId::Storage]).collect();
         let nodes: Vec<NodeState> = ids.iter().map(|id| NodeState::new(*id, seed)).collect();
+        let deadlines = (!plan.faults.is_empty()).then(|| Deadlines::of(&*system, nodes.len()));
         Self {
+            deadlines: deadlines.flatten(),
             links: Links::new(&plan.network, &ids),
             faults: Engine::new(plan.clone(), nodes.len(), seed),
             stations: serve::stations(&plan, &ids, seed),
@@ -141,7 +147,7 @@ impl World {
             script: None,
             surveyor: None,
             events: None,
-            data_loss: None,
+            data_losses: Vec::new(),
             panic: None,
             generations: 0,
             steps: 0,
@@ -299,7 +305,13 @@ impl World {
     fn finish(mut self, end: Time, bites: Vec<Bites>) -> (RunOutcome, Schedule) {
         self.observer.measures.servers = self.loads(end);
         let schedule = self.script.take().map(|script| script.into_schedule());
-        let outcome = self.observer.finish(self.seed, self.steps, end, bites);
+        let mut outcome = self.observer.finish(self.seed, self.steps, end, bites);
+        // Two actual holders make the better story.
+        if let Some(violation) = self.deadlines.and_then(|it| it.violation)
+            && !outcome.verdicts.get(&Guarantee::MutualExclusion).is_some_and(Verdict::is_broken)
+        {
+            outcome.verdicts.insert(Guarantee::MutualExclusion, violation);
+        }
         (outcome, schedule.unwrap_or_default())
     }
 
@@ -321,6 +333,9 @@ impl World {
     fn observe(&mut self, slot: usize, event: Event) {
         let node = self.nodes[slot].id;
         let trigger = event.trigger();
+        if let Some(deadlines) = &mut self.deadlines {
+            deadlines.observe(&event);
+        }
         self.observer.observe(self.now, node, event);
         if let Some(events) = &mut self.events {
             events.extend(trigger.map(|trigger| TriggerEvent { at: self.now, node, trigger }));

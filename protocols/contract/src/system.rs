@@ -6,6 +6,7 @@
 
 mod any_system;
 mod handles;
+mod isolation;
 mod node_machine;
 mod pending;
 mod process;
@@ -16,6 +17,8 @@ mod tests;
 
 pub use any_system::{AnySystem, SystemBuilder};
 pub use handles::{ChangeHandle, MessageHandle, TimerHandle};
+#[doc(hidden)]
+pub use isolation::Isolation;
 pub use node_machine::NodeMachine;
 pub use pending::{HostInput, PendingEffect, PendingEffects};
 pub use process::{ClientProcess, ClientTimer};

@@ -209,6 +209,9 @@ impl Host for World {
 
     fn begin_at(&mut self, slot: usize, fault: usize, what: NodeFault) -> Result<(), Infallible> {
         let now = self.now;
+        if let Some(deadlines) = &mut self.deadlines {
+            deadlines.excuse(slot);
+        }
         let node = &mut self.nodes[slot];
         // A crashed process cannot be paused.
         if matches!(what, NodeFault::Paused) && !node.up {

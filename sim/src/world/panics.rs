@@ -1,7 +1,8 @@
 //! What happens when a node panics.
 //!
-//! A replica that finds that synced data is gone is right to stop. After such a loss, a panic is a
-//! crash, and a supervisor restarts the node. Any other panic ends the run as a failure.
+//! A replica that finds that synced data is gone is right to stop. So is a server whose peer
+//! contradicts what it has promised. Such a panic is a crash, and a supervisor restarts the node. Any
+//! other panic ends the run as a failure, also that of a client after a server's loss.
 
 use super::{Next, World};
 use crate::fault::DiskLoss;
@@ -24,9 +25,19 @@ impl World {
             DiskLoss::UnsyncedLost => node.last_sync_lied == Some(true),
             DiskLoss::Wiped => node.last_sync_lied.is_some(),
         };
-        if is_lost && node.id != NodeId::Storage {
-            self.data_loss.get_or_insert(fault);
+        if is_lost && node.id != NodeId::Storage && self.excuse_of(node.id).is_none() {
+            self.data_losses.push((node.id, fault));
         }
+    }
+
+    /// Returns the first fault that destroyed synced data of this node or of a peer.
+    fn excuse_of(&self, node: NodeId) -> Option<usize> {
+        let are_peers = |other: NodeId| match (node, other) {
+            (NodeId::Server(_), NodeId::Server(_)) => true,
+            (NodeId::Client(_), NodeId::Client(_)) => node == other || self.servers == 0,
+            _ => false,
+        };
+        self.data_losses.iter().find(|(other, _)| are_peers(*other)).map(|(_, fault)| *fault)
     }
 
     #[cold]
@@ -34,7 +45,7 @@ impl World {
         let id = self.nodes[slot].id;
         let reason = panic.reason(id);
         self.system.crash(id);
-        let Some(fault) = self.data_loss else {
+        let Some(fault) = self.excuse_of(id) else {
             self.nodes[slot].die(&mut *self.system);
             self.panic.get_or_insert(reason);
             self.end = self.now;

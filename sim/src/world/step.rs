@@ -73,6 +73,9 @@ impl World {
         if let Some(surveyor) = &mut self.surveyor {
             surveyor.sent = sent;
         }
+        if let Some(deadlines) = self.deadlines.as_mut().filter(|_| body.is_of_lock()) {
+            deadlines.receive(to, sent);
+        }
         self.observer.begin_input(self.now, to_id, Some((from, sent)));
         self.step(to, HostInput::Message(from, body));
     }
@@ -251,10 +254,10 @@ impl World {
         }
     }
 
-    /// The servers' account may have changed without a word from the server.
+    /// Checks a client's deadline, or looks for changes of ownership that a server has not reported.
     fn finish_step(&mut self, slot: usize) {
         if !self.is_server(slot) {
-            return;
+            return self.check_deadline(slot);
         }
         if let Some(station) = self.stations.get_mut(slot) {
             station.rests(self.now);

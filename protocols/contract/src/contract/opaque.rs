@@ -45,6 +45,8 @@ struct Recorded<S: OpaqueState> {
     earlier: Option<Arc<Self>>,
 }
 
+const COPIED: &str = "an opaque node was copied during a simulation";
+
 thread_local! {
     static RECORDS_INPUTS: Cell<bool> = const { Cell::new(true) };
 }
@@ -84,7 +86,7 @@ impl<S: OpaqueState> Opaque<S> {
     fn replay(&self) -> Box<S> {
         let newest_first = std::iter::successors(self.history.as_ref(), |it| it.earlier.as_ref());
         let history = Vec::from_iter(newest_first);
-        assert_eq!(history.len(), self.steps, "an opaque node was copied during a simulation");
+        assert_eq!(history.len(), self.steps, "{COPIED}");
         let mut state = Box::new((self.start)());
         for recorded in history.into_iter().rev() {
             state.step(recorded.input.clone(), &mut Effects::<Self>::default());
@@ -100,6 +102,8 @@ impl<S: OpaqueState> Node for Opaque<S> {
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
         if Arc::strong_count(&self.state) > 1 {
+            // Without a history, the other copy could not get its state back.
+            assert!(RECORDS_INPUTS.get(), "{COPIED}");
             let taken = self.lock().take();
             self.state = Arc::new(Mutex::new(taken));
         }

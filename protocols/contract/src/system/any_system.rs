@@ -8,12 +8,14 @@
 use super::handles::{ChangeHandle, MessageHandle, Slab, TimerHandle, TimerTable};
 use super::pending::{HostInput, PendingEffect, PendingEffects};
 use super::sink::EffectSink;
-use super::{Buffers, ChangeOf, Packet, PacketOf, System, SystemConfig, TimerOf};
+use super::{
+    Buffers, ChangeOf, Isolation, Packet, PacketOf, System, SystemConfig, SystemTimer, TimerOf,
+};
 use crate::account::Account;
 use crate::application::Workload;
 use crate::contract::{
-    AgreementResult, Effect, EffectList, Facts, Fencing, Input, Mode, OperatorAct, Protocol, Role,
-    Semantics, ServerView,
+    AgreementResult, Effect, EffectList, Facts, Fencing, Input, Mode, OperatorAct, Promise,
+    Protocol, Role, Semantics, ServerView,
 };
 use crate::id::{ClientId, Incarnation, LockId, NodeId, Owner, ServerId};
 use crate::stable_hash::StableHasher;
@@ -130,6 +132,25 @@ pub trait AnySystem: ServerView {
 
     /// Returns the number of messages and writes that it keeps.
     fn kept(&self) -> usize;
+
+    /// See [`Protocol::promises`].
+    #[doc(hidden)]
+    fn promises(&self) -> Vec<Promise> {
+        Vec::new()
+    }
+
+    /// Returns one of the `held` locks that a client would still trust after an isolation, given its
+    /// timers with their remaining times. The client itself does not change.
+    #[doc(hidden)]
+    fn kept_lock(
+        &self,
+        _: ClientId,
+        _timers: &[(TimerHandle, Duration)],
+        _held: Vec<LockId>,
+        _: Isolation,
+    ) -> Option<LockId> {
+        None
+    }
 }
 
 /// Builds systems for a protocol. Generic code is compiled in the crate that names its types, with
@@ -380,6 +401,26 @@ impl<P: Protocol> AnySystem for TypedSystem<P> {
 
     fn kept(&self) -> usize {
         self.messages.count() + self.changes.count()
+    }
+
+    fn promises(&self) -> Vec<Promise> {
+        self.config.protocol.promises()
+    }
+
+    fn kept_lock(
+        &self,
+        client: ClientId,
+        timers: &[(TimerHandle, Duration)],
+        held: Vec<LockId>,
+        isolation: Isolation,
+    ) -> Option<LockId> {
+        let table = &self.timers[self.system.servers.len() + client.index()];
+        let timers = timers.iter().filter_map(|(timer, due)| match table.get(*timer) {
+            SystemTimer::Client(timer) => Some((timer.clone(), *due)),
+            _ => None,
+        });
+        let client = self.system.clients[client.index()].node()?.client().clone();
+        isolation.kept_lock(client, timers.collect(), held)
     }
 }
 

@@ -71,6 +71,10 @@ impl<P: Protocol> ClientProcess<P> {
         Self { client, application, questions: VecDeque::new() }
     }
 
+    pub(super) fn client(&self) -> &P::Client {
+        &self.client
+    }
+
     /// Takes one step, with buffers of the caller's.
     pub(super) fn step_with(
         &mut self,
