@@ -10,7 +10,9 @@
 //! | state-machine safety | at each index one entry is committed, and one table follows from it
 //! | monotonic | terms never decrease, nor does the commit index within an incarnation
 //! | reads | a response reflects everything that was committed when the query arrived
+//! | snapshots, membership | they equal what the whole log gives; see [`shadow`]
 
+mod shadow;
 #[cfg(test)]
 mod tests;
 
@@ -43,7 +45,7 @@ pub(super) fn look(
     let last = server.log().last();
     let seen = StableHasher::hash_of(&(
         (server.life, server.current_term(), server.voted_for(), server.is_leader()),
-        (last, server.commit_index(), server.last_applied()),
+        (last, server.commit_index(), server.last_applied(), server.configuration.0),
         // A client's new question replaces its last one, at the end.
         (server.answered, server.reads().len(), server.reads().last()),
     ));
@@ -76,10 +78,12 @@ impl Look<'_> {
     fn all(&self, facts: &mut Facts) -> Result<(), String> {
         let committed = *facts.mark(("committed", 0, 0));
         self.votes(facts)?;
-        self.log_matching(facts)?;
+        let known = self.log_matching(facts)?;
+        shadow::extend(self.server, known, facts);
         self.commitment(facts)?;
         self.leadership(facts)?;
         self.table(facts)?;
+        shadow::check(self.server, facts)?;
         self.reads(committed, facts)
     }
 
@@ -119,13 +123,14 @@ impl Look<'_> {
     }
 
     /// Checks that two logs with an entry of the same index and term are identical up to that
-    /// index. A digest stands for a log up to an index, so one known entry will do.
-    fn log_matching(&self, facts: &mut Facts) -> Result<(), String> {
+    /// index. A digest stands for a log up to an index, so one known entry will do. Returns the index
+    /// after which the entries are new.
+    fn log_matching(&self, facts: &mut Facts) -> Result<Index, String> {
         let mut index = self.last.index;
         while let Some(Position { term, digest, .. }) = self.server.log().position(index) {
             let subject = ("log", index.0, term.0);
             match facts.get(subject) {
-                Some(known) if known == digest => return Ok(()),
+                Some(known) if known == digest => break,
                 Some(_) => {
                     let id = self.id;
                     return Err(format!("the log of s{id} differs at or before {index}.{term}"));
@@ -133,11 +138,11 @@ impl Look<'_> {
                 None => facts.state(subject, digest),
             };
             if index == self.server.log().base().index {
-                return Ok(());
+                break;
             }
             index = index.previous();
         }
-        Ok(())
+        Ok(index)
     }
 
     /// Checks that the entry that is committed at an index never changes.
