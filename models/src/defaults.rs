@@ -2,12 +2,16 @@
 //! beyond the bounds. Both check only what the lock promises, under the faults that it allows.
 
 mod election;
+mod swarm;
+
+pub use swarm::combined_models;
 
 use crate::state::MOST_NODES;
-use crate::walk::{WalkLimits, WalkReport, beyond, walk};
+use crate::walk::{WalkLimits, WalkReport, beyond, is_unbounded, walk};
 use locklab_core::contract::{Assumption, Erased, Guarantee, Promise, Protocol};
 use locklab_core::family::Description;
 use locklab_core::model::{CrashingNodes, ModelConfig, ModelSize};
+use locklab_core::stable_hash::StableHasher;
 
 /// The largest number of faults in a derived model.
 const MAX_FAULTS: u8 = 8;
@@ -40,6 +44,17 @@ pub fn derived_models(lock: &Description, size: ModelSize) -> Vec<ModelConfig<Er
     };
     // With fewer faults, two clients could not both reach the leader.
     ((2 * start.retries).max(1)..=MAX_FAULTS).filter_map(config).collect()
+}
+
+/// Returns a derived model in which a server can lose its disk; `None` if the lock has no tokens, or
+/// its promise of their order does not depend on its disks.
+pub fn derived_disk_loss(lock: &Description, size: ModelSize) -> Option<ModelConfig<Erased>> {
+    let model = derived_models(lock, size).pop()?;
+    let promises = model.setting.protocol.promises();
+    let mut order = promises.iter().filter(|promise| promise.guarantee == Guarantee::TokenOrder);
+    let applies = model.watch.contains(&Guarantee::TokenOrder)
+        && order.all(|promise| promise.assumes.contains(&Assumption::DisksKeepSyncedWrites));
+    applies.then(|| model.with_a_lost_disk().violating(&[Guarantee::TokenOrder]))
 }
 
 /// Returns true if a lock has no models of its own.
@@ -83,7 +98,10 @@ pub fn walk_steps(
     steps: u64,
     go_on: &mut dyn FnMut(&WalkReport) -> bool,
 ) -> WalkReport {
-    let limits = WalkLimits { seed: 1, most: steps, longest: WALK_STEPS };
+    // Each combination of settings gets only a few walks, which must not all have the same weights.
+    let combination = (model.setting.protocol.servers(), &model.servers);
+    let seed = if is_unbounded(&model.bounds) { StableHasher::hash_of(&combination) } else { 1 };
+    let limits = WalkLimits { seed, most: steps, longest: WALK_STEPS };
     let more: &mut dyn FnMut(&WalkReport) -> bool =
         &mut |so_far| so_far.moves < steps && go_on(so_far);
     walk(model, limits, more)

@@ -16,7 +16,7 @@ use crate::reduction::partial_order;
 use crate::state::{InFlightMessage, MOST_NODES, NEVER};
 use crate::symmetry::Symmetry;
 use crate::timing::{AllowedMoves, Timing};
-use locklab_core::contract::{Event, LockEvent, Protocol};
+use locklab_core::contract::{Event, Guarantee, LockEvent, Protocol};
 use locklab_core::id::NodeId;
 use locklab_core::model::ModelConfig;
 use locklab_core::system::TimerOf;
@@ -50,6 +50,8 @@ pub(crate) struct Transition {
     pub(crate) end: StepEnd,
     /// The description of the panic that prevented it, if any.
     pub(crate) panic: Option<u32>,
+    /// True if it breaks a rule of the specification, and `agreement` is checked.
+    pub(crate) breaks_rule: bool,
 }
 
 /// Moves that are open to a node.
@@ -268,7 +270,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
     fn pruned_choice(&self, slot: usize, local: u32, cause: StepCause, may_crash: bool) -> u32 {
         let (node, input, before) = (self.nodes[slot], self.input(cause), self.locals.get(local));
         let intern = |mut step: LocalTransition<P, T::Clock>| {
-            if step.beyond {
+            if step.beyond && !self.breaks_rule(&step) {
                 (step.after, step.before_crash) = (before.clone(), None);
             }
             self.transitions.intern(self.interned(slot, step))
@@ -329,7 +331,12 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         }
     }
 
+    fn breaks_rule(&self, step: &LocalTransition<P, T::Clock>) -> bool {
+        step.breaks_rule() && self.config.watch.contains(&Guarantee::Agreement)
+    }
+
     fn interned(&self, slot: usize, step: LocalTransition<P, T::Clock>) -> Transition {
+        let breaks_rule = self.breaks_rule(&step);
         let is_whole = step.end == StepEnd::Whole;
         let invisible = is_whole
             && step.panic.is_none()
@@ -354,6 +361,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
             beyond: step.beyond,
             end: step.end,
             panic: step.panic.map(|reason| self.panics.intern(reason)),
+            breaks_rule,
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::explore::Explorer;
 use crate::one_client;
 use crate::reduction::Reductions;
 use crate::search::SearchProgress;
-use crate::walk::{WalkLimits, WalkReport, beyond, walk};
+use crate::walk::{WalkLimits, WalkReport, beyond, is_unbounded, walk};
 use locklab_core::application::Workload;
 use locklab_core::contract::{Erased, Fencing, Guarantee, Protocol};
 use locklab_core::family::{Description, of_families};
@@ -117,6 +117,9 @@ fn asynchronous_faults(bounds: &Bounds) -> String {
 
 /// Describes the faults of a configuration with a limited number of late messages.
 fn bounded_faults(bounds: &Bounds, delays: u8) -> String {
+    if is_unbounded(bounds) {
+        return ", unlimited faults".to_owned();
+    }
     if bounds.faults == u8::MAX {
         return format!("{}, {}", crashes(bounds), some(delays.into(), "late message"));
     }

@@ -9,7 +9,9 @@ pub(crate) use execution::Execution;
 use crate::cuts::Bound;
 use crate::timing::{TimerContext, Timing};
 use cost::{is_fault, spends};
-use locklab_core::contract::{Effect, Event, HostEvent, Input, LeaseEvent, Protocol, WorkEvent};
+use locklab_core::contract::{
+    Effect, Event, HostEvent, Input, LeaseEvent, Node, Protocol, WorkEvent,
+};
 use locklab_core::id::NodeId;
 use locklab_core::model::ModelConfig;
 use locklab_core::panics;
@@ -90,6 +92,12 @@ pub(crate) struct LocalTransition<P: Protocol, C> {
 }
 
 impl<P: Protocol, C: Clone> LocalTransition<P, C> {
+    /// Returns true if the step breaks a rule of the server's specification.
+    pub(crate) fn breaks_rule(&self) -> bool {
+        let stepped = self.before_crash.as_ref().unwrap_or(&self.after);
+        stepped.server().is_some_and(Node::has_broken_a_rule)
+    }
+
     /// A step after which a node is so, and of which there is nothing to see.
     fn silent(after: LocalState<P, C>) -> Self {
         Self {
@@ -294,7 +302,11 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
     ) -> LocalState<P, T::Clock> {
         let mut system = self.system(node, &local.part);
         system.crash(node);
-        if power {
+        let loses_disk =
+            matches!(node, NodeId::Server(_)) && self.config.setting.protocol.loses_disks();
+        if power && loses_disk {
+            system.wipe(node);
+        } else if power {
             system.lose_unsynced(node);
         }
         LocalState {

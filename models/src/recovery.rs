@@ -51,21 +51,20 @@ struct Continuation<'a, P: Protocol> {
 }
 
 impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
-    /// Returns those of the given calls that complete in no continuation of a state.
+    /// Returns those of the given calls that complete in no continuation of a state, or the
+    /// description of a panic in one.
     pub(crate) fn stuck_calls(
         &self,
         state: &SystemState<T::Slot>,
         mut calls: PendingCalls,
-    ) -> PendingCalls {
+    ) -> Result<PendingCalls, String> {
         for attempt in 0..ATTEMPTS {
             if calls.is_empty() {
                 break;
             }
-            // A continuation that panics is no witness.
-            calls =
-                panics::catch(|| self.continuation(state, calls, attempt).run()).unwrap_or(calls);
+            calls = self.continuation(state, calls, attempt)?.run()?;
         }
-        calls
+        Ok(calls)
     }
 
     fn continuation(
@@ -73,7 +72,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         state: &SystemState<T::Slot>,
         calls: PendingCalls,
         attempt: u64,
-    ) -> Continuation<'_, P> {
+    ) -> Result<Continuation<'_, P>, String> {
         let config = self.configuration();
         let mut system = System::new(&config.setting);
         let (mut timers, mut due) = (Vec::new(), VecDeque::new());
@@ -82,7 +81,8 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
             system.put(*node, local.part.clone());
             timers.extend(local.timers.iter().map(|timer| (*node, timer.clone())));
             if !local.is_up() {
-                due.push_back((*node, Input::Started(system.start(*node, &config.setting))));
+                let started = panics::catch(|| system.start(*node, &config.setting));
+                due.push_back((*node, Input::Started(started.map_err(|it| it.reason(*node))?)));
             }
         }
         // Late messages may arrive first, or stay late.
@@ -94,20 +94,20 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         }
         let now = config.readings.iter().copied().max().unwrap_or_default();
         let buffers = Buffers::default();
-        Continuation { config, system, buffers, timers, due, calls, random: attempt, now }
+        Ok(Continuation { config, system, buffers, timers, due, calls, random: attempt, now })
     }
 }
 
 impl<P: Protocol> Continuation<'_, P> {
     /// Runs until all calls have completed or a limit is reached, and returns the remaining calls.
-    fn run(mut self) -> PendingCalls {
+    fn run(mut self) -> Result<PendingCalls, String> {
         let mut firings = 0;
         for _ in 0..STEPS {
             if self.calls.is_empty() {
                 break;
             }
             if let Some((node, input)) = self.due.pop_front() {
-                self.step(node, input);
+                self.try_step(node, input)?;
                 continue;
             }
             let Some((node, timer)) = self.next_timer().filter(|_| firings < FIRINGS) else {
@@ -116,9 +116,13 @@ impl<P: Protocol> Continuation<'_, P> {
             firings += 1;
             // Ever longer intervals, so that leases measured by clock readings expire too.
             self.now = self.now + Duration::from_secs(firings);
-            self.step(node, Input::Fired(timer));
+            self.try_step(node, Input::Fired(timer))?;
         }
-        self.calls
+        Ok(self.calls)
+    }
+
+    fn try_step(&mut self, node: NodeId, input: SystemInput<P>) -> Result<(), String> {
+        panics::catch(|| self.step(node, input)).map_err(|panic| panic.reason(node))
     }
 
     fn below(&mut self, bound: usize) -> usize {

@@ -229,7 +229,13 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         let state = self.plain_way(way).1;
         let observer = self.observer(&state);
         if guarantee == Guarantee::Progress {
-            let stuck = self.stuck_calls(&state, observer.pending_calls());
+            let stuck = match self.stuck_calls(&state, observer.pending_calls()) {
+                Ok(stuck) => stuck,
+                Err(panic) => {
+                    let reason = format!("{panic}, in a fault-free continuation from here");
+                    return Verdict::Broken { at: Time::ZERO, reason };
+                }
+            };
             if !stuck.is_empty() {
                 let reason = format!(
                     "{} from here on, in {ATTEMPTS} fault-free continuations with up to {FIRINGS} \

@@ -7,6 +7,9 @@
 //! per second.)
 
 mod mix;
+mod unbounded;
+
+pub(crate) use unbounded::is_unbounded;
 
 use crate::action::SystemAction;
 use crate::cuts::Bound;
@@ -165,9 +168,14 @@ fn one<P: Protocol>(
         && model.broken(&state).is_empty()
         && !model.expander().is_nearly_full()
     {
-        moves.clear();
-        model.actions_of(&state, &mut moves);
-        let Some(action) = mix.pick(model, &state, &mut moves, way.len()) else { break };
+        let action = if is_unbounded(&model.configuration().bounds) {
+            unbounded::pick(&mix, model, &state, way.len())
+        } else {
+            moves.clear();
+            model.actions_of(&state, &mut moves);
+            mix.pick(model, &state, &mut moves, way.len())
+        };
+        let Some(action) = action else { break };
         let Some(next) = model.successor(&state, action) else { break };
         way.push(action);
         state = next.state;

@@ -85,7 +85,8 @@ impl<'a, P: Protocol, T: Timing<P>> Graph<'a, P, T> {
             StableHasher::hash_of(&SystemState { observer: 0, used: Used::default(), ..state });
         let entry = self.witnessed.entry(key, |(known, _)| *known == key, |(known, _)| *known);
         let (_, witnessed) = entry.or_insert((key, 0)).into_mut();
-        if !self.model.stuck_calls(&state, PendingCalls(wanted.0 & !*witnessed)).is_empty() {
+        let stuck = self.model.stuck_calls(&state, PendingCalls(wanted.0 & !*witnessed));
+        if !stuck.is_ok_and(|calls| calls.is_empty()) {
             return false;
         }
         *witnessed |= wanted.0;

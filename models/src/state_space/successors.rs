@@ -66,6 +66,10 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
     fn allows(&self, state: &SystemState<T::Slot>, step: &Transition, room: usize) -> bool {
         let bounds = self.bounds();
         let used = &state.used;
+        // The step was computed anyway, and it is wrong whether or not the bounds allow it.
+        if step.breaks_rule && step.end == StepEnd::Whole && step.sent.len() <= room {
+            return true;
+        }
         if let StepEnd::Dead { power, .. } = step.end {
             let spent = used.crashes >= bounds.crashes
                 || power && used.power_failures >= bounds.power_failures;
@@ -143,6 +147,20 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         }
         if T::PASSES && self.half_a_tick_later(state).is_some_and(|later| later != *state) {
             out.push(SystemAction::PassTime);
+        }
+    }
+
+    /// Lists the actions that one cause leads to at a node.
+    pub(crate) fn actions_by(
+        &self,
+        state: &SystemState<T::Slot>,
+        slot: usize,
+        cause: StepCause,
+        out: &mut Vec<SystemAction>,
+    ) {
+        match cause {
+            StepCause::Message(flight) => self.deliveries(state, flight, false, out),
+            _ => self.steps_of(state, slot, cause, out),
         }
     }
 

@@ -12,9 +12,10 @@ use crate::timing::{Timing, Untimed};
 use locklab_core::contract::Protocol;
 use locklab_core::id::NodeId;
 use locklab_core::stable_hash::StableHasher;
+use std::hash::Hash;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
+pub(super) enum Kind {
     Delivery,
     Application,
     Restart,
@@ -60,7 +61,17 @@ impl Mix {
         Self { seed, walk, weights: WEIGHTS.map(|(kind, weights)| (kind, weights[draw(kind)])) }
     }
 
-    /// Picks the action for this step of the walk; `None` if there is none.
+    /// Returns a random number that depends only on the walk and on what it decides.
+    pub(super) fn draw(&self, decision: impl Hash) -> u64 {
+        StableHasher::hash_of(&(self.seed, self.walk, decision))
+    }
+
+    pub(super) fn weight(&self, kind: Kind) -> u64 {
+        self.weights.iter().find(|(known, _)| *known == kind).map_or(0, |(_, weight)| *weight)
+    }
+
+    /// Picks the action for this step of the walk; `None` if there is none. A step that breaks a rule
+    /// is always taken.
     pub(super) fn pick<P: Protocol>(
         &self,
         model: &LockModel<P>,
@@ -68,7 +79,14 @@ impl Mix {
         actions: &mut Vec<SystemAction>,
         step: usize,
     ) -> Option<SystemAction> {
-        let drawn = StableHasher::hash_of(&(self.seed, self.walk, step as u64));
+        let breaks_rule = |action: &&SystemAction| match action {
+            SystemAction::Step { transition, .. } => model.expander().get(*transition).breaks_rule,
+            _ => false,
+        };
+        if let Some(action) = actions.iter().find(breaks_rule) {
+            return Some(*action);
+        }
+        let drawn = self.draw(step as u64);
         if !self.walk.is_multiple_of(UNIFORM) {
             let kinds = Vec::from_iter(actions.iter().map(|action| kind(model, state, *action)));
             let mut enabled = self.weights.into_iter().filter(|(kind, _)| kinds.contains(kind));

@@ -1,12 +1,15 @@
 //! What each kind of fencing protects under `ttl`, with pinned numbers of states and shortest
-//! counterexamples. `thorough/pinned.rs` has the larger models.
+//! counterexamples, and a small model of the other two locks. `thorough/pinned.rs` has the larger models.
 
-use crate::outcomes::{all_see, report, verdicts};
-use locklab_models::{CheckOutcome, CheckReport};
+use crate::outcomes::{LIMITS, all_see, report, verdicts};
+use locklab_models::{CheckOutcome, CheckReport, ModelCheck};
 use locklab_protocols::contract::{
-    Event, Fencing, Guarantee, LeaseEvent, LockEvent, StorageEvent, WorkEvent,
+    Event, Fencing, Guarantee, LeaseEvent, LockEvent, Portable, StorageEvent, WorkEvent,
 };
 use locklab_protocols::locks;
+use locklab_protocols::locks::raft::{Raft, RaftSettings};
+use locklab_protocols::locks::two_phase::{TwoPhase, TwoPhaseSettings};
+use locklab_protocols::model::ModelConfig;
 use locklab_protocols::spec::Goal;
 
 fn reason(report: &CheckReport, guarantee: Guarantee) -> &str {
@@ -113,4 +116,24 @@ fn ttl_with_a_fence_for_reads_and_writes_loses_none() {
     );
     let all = [SAFE[0], SAFE[1], Guarantee::FencedWrites, Guarantee::NoLostUpdate];
     all_see(&configuration, &all, 2994);
+}
+
+#[test]
+fn small_models_of_the_replicated_locks_survive_any_one_fault() {
+    let raft =
+        Raft { servers: 3, settings: RaftSettings { first_leader: 1, ..Default::default() } };
+    let two_phase =
+        TwoPhase { settings: TwoPhaseSettings { participants: 2, ..Default::default() } };
+    fn exhaust<P: Portable>(lock: P) {
+        let model = ModelConfig::up_to_faults(lock, 2, 1).with_acquires(1, 2);
+        let model = model.checking(Guarantee::Agreement).ignoring(&[Guarantee::Progress]).erased();
+        let report = model.check(LIMITS, &mut |_| true);
+        assert_eq!(report.missed, []);
+        let verdicts = verdicts(&report);
+        assert!(verdicts.contains(&("token-order", 0)) && verdicts.contains(&("agreement", 0)));
+        assert!(verdicts.iter().all(|(_, steps)| *steps == 0), "{verdicts:?}");
+        assert!(model.setting.protocol.rule_coverage().unwrap().missed().is_some());
+    }
+    exhaust(raft);
+    exhaust(two_phase);
 }

@@ -71,6 +71,11 @@ pub trait Family: Sized + 'static {
         Vec::new()
     }
 
+    /// Returns further configurations, in which a server [loses its disk](ModelConfig::with_a_lost_disk).
+    fn disk_loss_models(_: ModelSize) -> Vec<ModelConfig<Erased>> {
+        Vec::new()
+    }
+
     /// Passes the family's timed search configuration to the visitor. Families whose safety does
     /// not depend on a lease have none, and no timed search is compiled for them.
     fn border(_: &mut impl BorderVisitor) {}
@@ -257,7 +262,11 @@ pub fn describe<F: Family>(folder: &str) -> Vec<Description> {
                 build_with::<F>(&usual, &known.settings, values, servers).map(Erased::new)
             }),
             fields: |lock| lock.typed::<F::Protocol>().map(settings::fields).unwrap_or_default(),
-            models: |size| F::models(size).iter().map(ModelConfig::erased).collect(),
+            models: |size| {
+                let mut models = Vec::from_iter(F::models(size).iter().map(ModelConfig::erased));
+                models.extend(F::disk_loss_models(size));
+                models
+            },
             borders: borders::<F>,
         }
     };

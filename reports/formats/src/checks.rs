@@ -26,9 +26,11 @@ pub use theorem::THEOREM;
 use crate::exit::Exit;
 use crate::terminal::many;
 use locklab_models::{CheckOutcome, LandmarkResult, ModelCheck, WalkReport, WalkViolation};
-use locklab_protocols::contract::{Guarantee, Protocol, Sharing};
+use locklab_protocols::contract::Guarantee;
+use locklab_protocols::panics::is_panic;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use words::{Wording, moves_in};
 
 pub(crate) use command::Commands;
 pub(crate) use read::sound;
@@ -146,9 +148,11 @@ impl CheckedGuarantee {
         guarantee: Guarantee,
         finding: &CheckOutcome,
         breaks: &[Guarantee],
-        sharing: Sharing,
+        wording: Wording,
     ) -> Self {
-        let expected = if breaks.contains(&guarantee) {
+        let has_panicked =
+            matches!(finding, CheckOutcome::Broken { reason, .. } if is_panic(reason));
+        let expected = if breaks.contains(&guarantee) && !has_panicked {
             CheckVerdict::Broken
         } else {
             CheckVerdict::Exhausted
@@ -172,7 +176,7 @@ impl CheckedGuarantee {
             CheckOutcome::Stopped => quiet(CheckVerdict::Unknown),
             CheckOutcome::Broken { reason, story, .. } => Self {
                 reason: Some(reason.clone()),
-                story: moves_with_permits(story, sharing),
+                story: moves_in(story, wording),
                 ..quiet(CheckVerdict::Broken)
             },
         }
@@ -204,7 +208,7 @@ impl CheckedConfiguration {
     pub fn of_walk(subject: &dyn ModelCheck, walked: &WalkReport) -> Option<Self> {
         let WalkViolation { guarantee, reason, story, .. } = walked.broken.clone()?;
         let outcome = CheckOutcome::Broken { reason, story, route: Vec::new() };
-        let sharing = subject.system().lock.semantics().sharing;
+        let wording = Wording::of(subject);
         Some(Self {
             protocol: subject.protocol().to_owned(),
             about: format!("random walks with {}", subject.about()),
@@ -212,7 +216,7 @@ impl CheckedConfiguration {
             cuts: vec![BoundHits { bound: "any".to_owned(), moves: walked.cuts }],
             states: walked.moves,
             generated: walked.moves,
-            guarantees: vec![CheckedGuarantee::of(guarantee, &outcome, &[], sharing)],
+            guarantees: vec![CheckedGuarantee::of(guarantee, &outcome, &[], wording)],
             missed: Vec::new(),
             landmarks: Vec::new(),
         })
@@ -228,7 +232,7 @@ impl CheckedConfiguration {
     /// The result of a check of this configuration.
     pub fn of(subject: &dyn ModelCheck, report: &locklab_models::CheckReport) -> Self {
         let count = |states: usize| u64::try_from(states).unwrap_or(u64::MAX);
-        let sharing = subject.system().lock.semantics().sharing;
+        let wording = Wording::of(subject);
         let cuts = report.cuts.iter();
         let guarantees = report.outcomes.iter();
         Self {
@@ -242,7 +246,7 @@ impl CheckedConfiguration {
             generated: count(report.generated),
             guarantees: guarantees
                 .map(|(guarantee, finding)| {
-                    CheckedGuarantee::of(*guarantee, finding, subject.breaks(), sharing)
+                    CheckedGuarantee::of(*guarantee, finding, subject.breaks(), wording)
                 })
                 .collect(),
             missed: report.missed.iter().map(|goal| goal.name().to_owned()).collect(),
@@ -331,7 +335,7 @@ mod tests {
                 Guarantee::TokenOrder,
                 finding,
                 breaks,
-                Sharing::Alone,
+                Wording::default(),
             )],
             missed: Vec::new(),
             landmarks: Vec::new(),
@@ -347,6 +351,14 @@ mod tests {
         assert_eq!(checked(&broken, &[]).exit(), Exit::Broken);
         assert_eq!(checked(&EXHAUSTED, &[]).exit(), Exit::Fine);
         assert_eq!(checked(&EXHAUSTED, &known).exit(), Exit::Broken);
+    }
+
+    #[test]
+    fn a_panic_is_never_the_expected_violation() {
+        let panic = locklab_protocols::panics::catch(|| panic!("no")).unwrap_err();
+        let reason = panic.reason(locklab_protocols::id::NodeId::Storage);
+        let broken = CheckOutcome::Broken { reason, story: Vec::new(), route: Vec::new() };
+        assert_eq!(checked(&broken, &[Guarantee::TokenOrder]).exit(), Exit::Broken);
     }
 
     /// A watched guarantee is demanded: a search that never came to try it has not shown it.

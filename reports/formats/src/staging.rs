@@ -31,6 +31,7 @@ use locklab_protocols::spec::Verdict;
 use locklab_scenarios::artifact::Artifact;
 use locklab_scenarios::program;
 use locklab_scenarios::scenario::{KnownLocks, Scenario};
+use locklab_scenarios::sim::fault::DiskLoss;
 use locklab_scenarios::sim::{Recording, RunOutcome};
 use std::time::Duration;
 
@@ -70,10 +71,19 @@ pub struct StagedRun<'a> {
 ///
 /// A sentence that says why it cannot be staged.
 pub fn stage(play: &StagedRun<'_>) -> Result<(Artifact, RunOutcome), UsageError> {
+    stage_with(play, DiskLoss::UnsyncedLost)
+}
+
+/// Like [`stage`], for a model in which a power failure has this effect on a disk.
+#[doc(hidden)]
+pub fn stage_with(
+    play: &StagedRun<'_>,
+    loss: DiskLoss,
+) -> Result<(Artifact, RunOutcome), UsageError> {
     let shelf = program::locks();
     let entry = shelf.entry(play.protocol)?;
     let times = times::solve(play.route, play.rates)?;
-    let (scenario, schedule) = plan::plan(play, &times)?;
+    let (scenario, schedule) = plan::plan(play, &times, loss)?;
     let known = KnownLocks::of_program().for_these(&[play.protocol]);
     let scenario = scenario.checked(&known).map_err(|error| error.to_string())?;
     let lock = entry.build(&scenario);

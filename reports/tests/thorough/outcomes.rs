@@ -68,6 +68,33 @@ fn a_row_is_never_safer_than_one_whose_fault_it_includes() {
 }
 
 #[test]
+fn the_model_checker_and_the_fenced_results_agree() {
+    use locklab::contract::{Guarantee, Protocol};
+    use locklab::models::{CheckOutcome, Limits, model_checks};
+    let limits = Limits { threads: 1, breadth: 2_000_000, states: 1 };
+    for lock in ["ttl", "two-phase", "raft"] {
+        let checks = model_checks(&built_in(&[lock]).descriptions(), Default::default());
+        let checks = checks.iter().filter(|it| it.protocol() == lock);
+        let (lost, kept): (Vec<_>, Vec<_>) = checks.partition(|it| it.system().lock.loses_disks());
+        let [lost] = lost[..] else { panic!("{lock} needs one model with a lost disk") };
+        let report = lost.check(limits, &mut |_| true);
+        let repeats =
+            matches!(report.outcomes[..], [(Guarantee::TokenOrder, CheckOutcome::Broken { .. })]);
+        // `check` fails unless each model has the result that it expects.
+        let mut defaults = kept.iter().filter(|it| it.variant().is_none());
+        let repeats_anyway = defaults.any(|it| it.breaks().contains(&Guarantee::TokenOrder));
+        for row in Question::ALL {
+            let expected = repeats_anyway || repeats && row == Question::ServerLosesDisk;
+            assert_eq!(
+                default_cell(lock, row).fenced.harm().is_some(),
+                expected,
+                "{lock} in {row:?}"
+            );
+        }
+    }
+}
+
+#[test]
 fn a_column_depends_on_neither_its_neighbours_nor_the_threads() {
     let other = compare("postgres ttl --jobs 1");
     for (lock, usual) in [("ttl", &*REFERENCE), ("postgres", &*PRODUCTS)] {

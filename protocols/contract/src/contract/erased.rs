@@ -19,7 +19,7 @@ use super::node::{Disk, Node};
 use super::portable::Portable;
 use super::promise::Promise;
 use super::protocol::{AgreementResult, Protocol, Role, Semantics, ServerStates, Servers};
-use super::specification::{RECOVERY_RULE, Specification};
+use super::specification::{Coverage, RECOVERY_RULE, Specification};
 use crate::application::Scheduler;
 use crate::id::{ClientId, LockId, NodeId, Owner, ServerId};
 use node::RuleCheck;
@@ -40,6 +40,7 @@ pub struct Erased {
     name: Option<&'static str>,
     rules: RuleCheck,
     skips_idle_ticks: bool,
+    loses_disks: bool,
 }
 
 /// The kind of a node of a lock protocol.
@@ -268,6 +269,7 @@ impl Erased {
             name: None,
             rules: RuleCheck::Off,
             skips_idle_ticks: false,
+            loses_disks: false,
         }
     }
 
@@ -275,8 +277,22 @@ impl Erased {
     #[doc(hidden)]
     #[must_use]
     pub fn checking_steps(self) -> Self {
-        let rules = self.usual.specification().map_or(RuleCheck::Off, |_| RuleCheck::Followed);
-        Self { rules, ..self }
+        let followed = |_| RuleCheck::Followed(Arc::default());
+        Self { rules: self.usual.specification().map_or(RuleCheck::Off, followed), ..self }
+    }
+
+    /// Returns the cases of the rules that this value and its clones have exercised, if they
+    /// [check steps](Self::checking_steps).
+    #[doc(hidden)]
+    pub fn rule_coverage(&self) -> Option<&Coverage> {
+        self.rules.coverage()
+    }
+
+    /// See [`Protocol::loses_disks`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn losing_disks(self) -> Self {
+        Self { loses_disks: true, ..self }
     }
 
     /// See [`Protocol::skips_idle_ticks`].
@@ -379,11 +395,11 @@ impl Protocol for Erased {
                 own.usual.register_client(client, &mut server);
             }
         }
-        server.1 = match self.rules {
-            RuleCheck::Followed if !self.usual.is_recovered(&server, disk) => {
+        server.1 = match &self.rules {
+            RuleCheck::Followed(_) if !self.usual.is_recovered(&server, disk) => {
                 RuleCheck::Broken(RECOVERY_RULE)
             }
-            rules => rules,
+            rules => rules.clone(),
         };
         server
     }
@@ -426,12 +442,14 @@ impl Protocol for Erased {
         by: ServerId,
         facts: &mut Facts,
     ) -> AgreementResult {
-        match servers.get(by).map(|server| server.1) {
+        match servers.get(by).map(|server| &server.1) {
             Some(RuleCheck::Broken(rule)) => {
                 AgreementResult::Broken(format!("a step of {by} breaks the rule that {rule}"))
             }
             rules => match self.usual.agreement(servers, by, facts) {
-                AgreementResult::NothingToAgree if rules == Some(RuleCheck::Followed) => {
+                AgreementResult::NothingToAgree
+                    if matches!(rules, Some(RuleCheck::Followed(_))) =>
+                {
                     AgreementResult::Kept
                 }
                 result => result,
@@ -445,6 +463,10 @@ impl Protocol for Erased {
 
     fn skips_idle_ticks(&self) -> bool {
         self.skips_idle_ticks
+    }
+
+    fn loses_disks(&self) -> bool {
+        self.loses_disks
     }
 
     fn semantics(&self) -> Semantics {

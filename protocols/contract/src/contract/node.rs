@@ -58,6 +58,12 @@ pub trait Node: Clone + Eq + Hash + Debug + Send + Sync + 'static {
         None
     }
 
+    /// Returns true if its steps are checked, and one of them has broken a rule.
+    #[doc(hidden)]
+    fn has_broken_a_rule(&self) -> bool {
+        false
+    }
+
     /// Returns false if a server that was just created from this disk does not match it.
     #[doc(hidden)]
     fn is_recovered_from(&self, _: &Self::Disk) -> bool {

@@ -139,6 +139,12 @@ pub trait Protocol: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static {
         false
     }
 
+    /// Returns true if, in the model checker, a server that loses power also loses its whole disk.
+    #[doc(hidden)]
+    fn loses_disks(&self) -> bool {
+        false
+    }
+
     /// Returns the sequential lock that histories are checked against.
     fn semantics(&self) -> Semantics {
         Semantics::default()

@@ -7,10 +7,12 @@
 //! The rules are the named assertions of a lock's `spec.smt2`. z3 proves from that file that tokens
 //! increase, and [`Formulas`] evaluates the same file on the real steps.
 
+mod coverage;
 mod formulas;
 mod parser;
 mod step;
 
+pub use coverage::{Case, Coverage};
 pub use formulas::{Abstraction, Formulas, Value};
 pub use step::{Part, Step};
 

@@ -1,6 +1,8 @@
 //! Model configurations for type-erased protocols.
 
-use super::{Landmark, ModelConfig, Prelude, PreludeStep, StateConstraint, TimedConfig};
+use super::{
+    CrashingNodes, Landmark, ModelConfig, Prelude, PreludeStep, StateConstraint, TimedConfig,
+};
 use crate::contract::{Erased, Guarantee, Node, Portable, Servers, TypedServers, Value};
 use crate::system::{SystemConfig, SystemTimer, TimerOf};
 use std::sync::Arc;
@@ -31,6 +33,20 @@ impl<P: Portable> ModelConfig<P> {
             goals: self.goals.clone(),
             landmarks: self.landmarks.iter().map(Landmark::erased).collect(),
         }
+    }
+}
+
+impl ModelConfig<Erased> {
+    /// Allows one crash, in which a server can lose its whole disk, and checks only `token-order`.
+    #[must_use]
+    pub fn with_a_lost_disk(mut self) -> Self {
+        self.setting.protocol = self.setting.protocol.losing_disks();
+        self.bounds.crashes = 1;
+        self.bounds.power_failures = 1;
+        self.bounds.crashing = CrashingNodes::Servers;
+        self.watch = vec![Guarantee::TokenOrder];
+        self.breaks.clear();
+        self.named("the loss of one server's disk")
     }
 }
 

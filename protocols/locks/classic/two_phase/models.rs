@@ -1,5 +1,9 @@
 //! The models of two-phase commit, with coordinators, participants and clients.
 
+mod lost_disk;
+
+pub(super) use lost_disk::lost_disk;
+
 use crate::two_phase::participant::Record;
 use crate::two_phase::{ConflictPolicy, Placement, TwoPhase, TwoPhaseSettings};
 use locklab_contract::contract::{Fencing, Guarantee, Servers};

@@ -6,6 +6,7 @@ use super::message::TwoPhaseMessage;
 use super::models;
 use super::server::{ServerDisk, TwoPhaseServer};
 use super::settings::{ConflictPolicy, TwoPhaseSettings};
+use locklab_contract::contract::Erased;
 use locklab_contract::contract::specification::Specification;
 use locklab_contract::family::{Draw, DrawnValues, Family, ListedLock};
 use locklab_contract::margin::check_validity;
@@ -115,6 +116,10 @@ impl Family for Locks {
 
     fn models(size: ModelSize) -> Vec<ModelConfig<TwoPhase>> {
         models::two_phase_configs(size)
+    }
+
+    fn disk_loss_models(size: ModelSize) -> Vec<ModelConfig<Erased>> {
+        Vec::from_iter((size == ModelSize::default()).then(models::lost_disk))
     }
 
     fn draws() -> Vec<Draw> {

@@ -44,7 +44,7 @@ pub(super) fn broken_rule(step: &Step<'_, TwoPhaseServer>) -> Option<&'static st
             let attempts = attempts(part, &sets, &messages);
             let ((settings, id), sets) = (step.after.identity(), &sets);
             let view = View { settings, id, part, coordinators, sets, attempts, messages, lock };
-            RULES.broken_rule(&view)
+            step.broken_rule(&RULES, &view)
         })
     })
 }

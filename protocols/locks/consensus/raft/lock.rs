@@ -85,6 +85,7 @@ pub use service::LockService;
 pub use settings::RaftSettings;
 pub use state::{AnswerRecord, IncomingSnapshot, Leader, OutgoingSnapshot, Progress, Read, State};
 
+use locklab_contract::contract::Erased;
 use locklab_contract::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
 use locklab_contract::model::{ModelConfig, ModelSize};
 use schemars::JsonSchema;
@@ -147,8 +148,10 @@ impl Raft {
             Draw {
                 key: "snapshot_every",
                 percent: 60,
-                from: DrawnValues::OneOf(&["4", "16", "64"]),
+                from: DrawnValues::OneOf(&["1", "2", "4", "16", "64"]),
             },
+            Draw { key: "snapshot_chunk", percent: 30, from: DrawnValues::OneOf(&["1", "2"]) },
+            Draw { key: "append_limit", percent: 15, from: DrawnValues::OneOf(&["1", "2", "4"]) },
             Draw { key: "first_leader", percent: 10, from: DrawnValues::OneOf(&["1", "3"]) },
             Draw { key: "owner_cache", percent: 15, from: DrawnValues::OneOf(&["200ms", "5s"]) },
             Draw { key: "stale_reads", percent: 20, from: DrawnValues::OneOf(&["true"]) },
@@ -199,6 +202,10 @@ impl Family for Locks {
 
     fn models(size: ModelSize) -> Vec<ModelConfig<Raft>> {
         models::raft_configs(size)
+    }
+
+    fn disk_loss_models(size: ModelSize) -> Vec<ModelConfig<Erased>> {
+        Vec::from_iter((size == ModelSize::default()).then(models::lost_disk))
     }
 
     fn draws() -> Vec<Draw> {

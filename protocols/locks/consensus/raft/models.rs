@@ -11,11 +11,13 @@
 mod elections;
 mod extensions;
 mod faults;
+mod lost_disk;
 
 pub use elections::{RaftReach, elections};
 pub use extensions::{hand_over, reconfiguration, snapshots};
 pub use faults::every_fault;
 pub(crate) use faults::service_with_faults;
+pub(super) use lost_disk::lost_disk;
 
 use crate::raft::{self, Raft, RaftClientTimer, RaftTimer};
 use locklab_contract::application::AppTimer;

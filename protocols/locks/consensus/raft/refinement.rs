@@ -10,7 +10,7 @@ mod tests;
 
 use super::disk::RaftDisk;
 use super::log::{Configuration, Index, LogEntry, Proposal};
-use super::message::RaftMessage;
+use super::message::{ClientMessage, RaftMessage};
 use super::server::RaftServer;
 use super::settings::RaftSettings;
 use super::state::State;
@@ -52,8 +52,17 @@ pub(super) fn broken_rule(step: &Step<'_, RaftServer>) -> Option<&'static str> {
         _ => None,
     };
     let sent = step.sent();
+    // The leader answers a read, also if another server passes the answer on.
+    let is_relaying = matches!(step.input, Input::Message { body: RaftMessage::Relay(..), .. });
     let answered = Vec::from_iter(sent.iter().filter_map(|sent| match sent {
-        (NodeId::Client(client), RaftMessage::Holder(_)) => Some(u64::from(client.0)),
+        (NodeId::Client(client), RaftMessage::Holder(_)) if !is_relaying => {
+            Some(u64::from(client.0))
+        }
+        (_, RaftMessage::Relay(response, client))
+            if matches!(**response, ClientMessage::Holder(_)) =>
+        {
+            Some(u64::from(client.0))
+        }
         _ => None,
     }));
     let sent = sent.into_iter().filter_map(|(to, body)| match to {
@@ -61,7 +70,8 @@ pub(super) fn broken_rule(step: &Step<'_, RaftServer>) -> Option<&'static str> {
         _ => None,
     });
     let messages = [input.unwrap_or(Message::NONE)].into_iter().chain(sent).collect();
-    RULES.broken_rule(&View { step, messages, table: TableChanges::of(step), answered })
+    let view = View { step, messages, table: TableChanges::of(step), answered };
+    step.broken_rule(&RULES, &view).or_else(|| (!table::follows_log(step)).then_some(table::RULE))
 }
 
 /// Returns true if a new server has the persistent state of this disk, and no other knowledge.
@@ -70,6 +80,7 @@ pub(super) fn is_recovered(server: &RaftServer, disk: &RaftDisk) -> bool {
     server.kept == *disk
         && matches!(server.state, State::Follower { .. })
         && server.commit_index == snapshot.map(|it| it.last.index).unwrap_or_default()
+        && server.last_applied == server.commit_index
         && snapshot.map_or(server.table.is_empty(), |snapshot| snapshot.table == server.table)
 }
 
@@ -153,6 +164,7 @@ impl View<'_> {
             ("voters", [], _) => mask(server.configuration()).into(),
             ("changed-at", [], _) => server.configuration.0.0.into(),
             ("logged-voters", [], _) => {
+                // `agreement` compares the snapshot's voters with a log that is never compacted.
                 let logged = log.configuration(log.last().index).map(|(_, voters)| voters);
                 let compacted = server.kept.snapshot.as_ref().map(|it| &it.configuration);
                 mask(logged.or(compacted).unwrap_or(&server.everybody)).into()

@@ -29,8 +29,8 @@ pub use client::TtlClient;
 use crate::common::keys::Keys;
 use crate::common::message::RedisMessage;
 use crate::common::{Redis, RedisSettings};
-use locklab_contract::contract::Side;
 use locklab_contract::contract::specification::Specification;
+use locklab_contract::contract::{Erased, Side};
 use locklab_contract::family::{CompiledFamily, Draw, Family, ListedLock};
 use locklab_contract::model::{BorderVisitor, ModelConfig, ModelSize};
 use locklab_contract::prelude::*;
@@ -162,6 +162,10 @@ impl Family for Locks {
 
     fn models(size: ModelSize) -> Vec<ModelConfig<Ttl>> {
         models::ttl_configs(size)
+    }
+
+    fn disk_loss_models(size: ModelSize) -> Vec<ModelConfig<Erased>> {
+        Vec::from_iter(size.has_one_server().then(|| models::lost_disk(size.clients())))
     }
 
     fn border(visitor: &mut impl BorderVisitor) {

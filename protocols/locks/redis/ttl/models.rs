@@ -2,7 +2,7 @@
 
 use crate::common::{RedisClientTimer, RedisSettings, SyncPolicy};
 use crate::ttl::{Policy, Ttl};
-use locklab_contract::contract::{Clock, Fencing, Guarantee, Protocol};
+use locklab_contract::contract::{Clock, Erased, Fencing, Guarantee, Protocol};
 use locklab_contract::goal::Goal;
 use locklab_contract::model::{
     ABOUT_TOKENS, BorderAxes, Bounds, CrashingNodes, FENCING, ModelConfig, ModelSize, TimedBorder,
@@ -64,6 +64,12 @@ fn with_faults(clients: usize) -> Vec<ModelConfig<Ttl>> {
         forgetful(SyncPolicy::Never, "no persistence"),
     ]);
     configs
+}
+
+/// Returns the configuration in which the server loses its disk, and with it the latest token.
+pub(super) fn lost_disk(clients: usize) -> ModelConfig<Erased> {
+    let config = ModelConfig::up_to_faults(Ttl::default(), clients, 1).erased();
+    config.with_a_lost_disk().violating(&[Guarantee::TokenOrder])
 }
 
 /// Returns the configurations of the locks that renew their leases.

@@ -36,7 +36,7 @@ pub(crate) fn broken_rule(step: &Step<'_, Redis>) -> Option<&'static str> {
         let granted = grants(part).map(|(lock, ..)| lock);
         let locks = BTreeSet::from_iter(granted.chain(part.change.map(KeysChange::lock)));
         let locks = if locks.is_empty() { BTreeSet::from([LockId::at(0)]) } else { locks };
-        locks.into_iter().find_map(|lock| RULES.broken_rule(&View { step, part, lock }))
+        locks.into_iter().find_map(|lock| step.broken_rule(&RULES, &View { step, part, lock }))
     })
 }
 

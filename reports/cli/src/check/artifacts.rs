@@ -3,10 +3,11 @@
 use crate::output;
 use locklab_formats::staging::{self, ClockRates, StagedRun};
 use locklab_models::{CheckOutcome, CheckReport, Limits, ModelCheck};
-use locklab_protocols::contract::Guarantee;
+use locklab_protocols::contract::{Guarantee, Protocol};
 use locklab_protocols::text::UsageError;
 use locklab_scenarios::artifact::Artifact;
 use locklab_scenarios::program;
+use locklab_scenarios::sim::fault::DiskLoss;
 use std::cell::LazyCell;
 use std::path::Path;
 
@@ -47,5 +48,7 @@ fn stage(
     let stage = staging::scenery(subject, guarantee, story);
     let protocol = subject.protocol();
     let run = StagedRun { protocol, guarantee, route, stage, rates: ClockRates::default() };
-    Some(staging::stage(&run).map(|(artifact, _)| artifact))
+    let loss =
+        if subject.system().lock.loses_disks() { DiskLoss::Wiped } else { DiskLoss::UnsyncedLost };
+    Some(staging::stage_with(&run, loss).map(|(artifact, _)| artifact))
 }

@@ -4,19 +4,25 @@ use super::{Check, Watch, artifacts};
 use indicatif::ProgressBar;
 use locklab_formats::checks::{CheckVerdict, CheckedConfiguration, FencingTable, ModelReport};
 use locklab_formats::terminal::many;
-use locklab_models::defaults::{are_derived, derived_models, walk_models, walk_steps};
+use locklab_models::defaults::{
+    are_derived, combined_models, derived_disk_loss, derived_models, walk_models, walk_steps,
+};
 use locklab_models::{CheckOutcome, Limits, ModelCheck};
-use locklab_protocols::contract::Protocol;
+use locklab_protocols::contract::{Erased, Protocol};
 use locklab_protocols::family::Description;
-use locklab_protocols::model::ModelSize;
+use locklab_protocols::model::{ModelConfig, ModelSize};
 use rayon::prelude::*;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// The number of states at which a deeper model is abandoned.
 const DEEPER_STATES: usize = 2_000_000;
 
-/// The number of steps in all walks of one lock.
+/// The number of steps in the walks of a lock's own models. A built-in lock whose settings are also
+/// combined gets a tenth of these, because those walks find more.
 const WALK_STEPS: u64 = 300_000;
+
+/// The number of steps in the walks that combine its settings.
+const COMBINED_STEPS: u64 = 400_000;
 
 /// The limit for one model with a single server, whose searches are already deep.
 const SINGLE_SERVER_STEPS: u64 = 20_000;
@@ -36,6 +42,9 @@ impl Beyond<'_> {
         self.deepen();
         if !self.has_failed() {
             self.walk();
+        }
+        if !self.has_failed() {
+            self.lose_a_disk();
         }
     }
 
@@ -90,17 +99,53 @@ impl Beyond<'_> {
         }
     }
 
+    /// Looks for a repeated token after the loss of a disk, which the default promises do not cover.
+    fn lose_a_disk(&mut self) {
+        let Some(model) = derived_disk_loss(self.lock, self.size) else { return };
+        let budget = self.check.phase_time(self.lock).map(|it| it / 6);
+        let watch = Watch { budget, ..Watch::new(self.check.quiet, (1, 1), self.lock.name) };
+        let limits = Limits { threads: 1, breadth: DEEPER_STATES / 4, states: 1 };
+        let found = watch.over(|progress| model.check(limits, progress), self.stop);
+        let checked = CheckedConfiguration::of(&model, &found);
+        // A server that panics after such a loss is right to stop.
+        if checked.is_as_expected() {
+            self.table.add(&model, &checked, None);
+            self.report.checks.push(checked);
+        } else {
+            let note = "it is unknown whether fencing survives the loss of a server's disk; `compare` tests that";
+            self.table.add_note(self.lock.name, note.to_owned());
+        }
+    }
+
     fn walk(&mut self) {
-        let (models, stop) = (walk_models(self.lock, self.size), self.stop);
-        let Some(steps) = WALK_STEPS.checked_div(models.len() as u64) else {
+        let combined = combined_models(self.lock, self.size);
+        let own = walk_models(self.lock, self.size);
+        if own.is_empty() && combined.is_empty() {
             let note =
                 "no walks went beyond the bounds, because none of its promises applies there";
             return self.table.add_note(self.lock.name, note.to_owned());
-        };
+        }
+        let is_derived = are_derived(self.lock);
+        let own_steps =
+            if combined.is_empty() || is_derived { WALK_STEPS } else { WALK_STEPS / 10 };
+        let mut taken = self.walk_in(&combined, COMBINED_STEPS);
+        if !self.has_failed() {
+            taken += self.walk_in(&own, own_steps);
+        }
+        if is_derived && !self.has_failed() {
+            let note = format!("random walks with more faults took {taken} steps");
+            self.table.add_note(self.lock.name, note);
+        }
+    }
+
+    /// Shares a number of steps among models, and returns how many were taken.
+    fn walk_in(&mut self, models: &[ModelConfig<Erased>], steps: u64) -> u64 {
+        let Some(steps) = steps.checked_div(models.len() as u64) else { return 0 };
         let watch = Watch::new(self.check.quiet, (1, 1), self.lock.name);
         watch.bar.set_message("walking beyond the bounds");
-        let time = self.check.phase_time(self.lock);
+        let time = self.check.phase_time(self.lock).map(|it| it / 2);
         let has_time = || time.is_none_or(|time| watch.bar.elapsed() < time);
+        let stop = self.stop;
         let taken = AtomicU64::new(0);
         let violation = models.par_iter().find_map_first(|model| {
             let is_single = model.setting.protocol.servers() == 1;
@@ -111,12 +156,11 @@ impl Beyond<'_> {
             Some((model, CheckedConfiguration::of_walk(model, &walked)?))
         });
         watch.bar.finish_and_clear();
+        models.iter().for_each(|model| self.table.add_coverage(model));
         if let Some((model, checked)) = violation {
             self.table.add(model, &checked, None);
             self.report.checks.push(checked);
-        } else if are_derived(self.lock) {
-            let note = format!("random walks with more faults took {} steps", taken.into_inner());
-            self.table.add_note(self.lock.name, note);
         }
+        taken.into_inner()
     }
 }

@@ -21,7 +21,8 @@ const LEGEND: &str = "The fencing column shows whether checking tokens on reads 
     lost updates. Each lock is checked in several configurations. The states column is their total. \
     The clients, acquires and faults columns show the bounds of one main configuration; \
     counterexamples may come from other configurations, or from random walks beyond all bounds. \
-    Clocks are not modelled, so a mistake in measuring a lease goes unnoticed; `search` tests those. \
+    No disk is lost unless a note says so. \
+    Clocks are not modelled, so a mistake in measuring a lease goes unnoticed; `compare` tests those. \
     `--details` prints each configuration, with \
     its other guarantees and its counterexamples.";
 

@@ -4,10 +4,11 @@ use super::{CheckVerdict, CheckedConfiguration, THEOREM};
 use crate::terminal::{Terminal, TextStyle, many};
 use locklab_models::ModelCheck;
 use locklab_models::fencing::FencingModel;
-use locklab_protocols::contract::specification::Specification;
+use locklab_protocols::contract::specification::{Coverage, Specification};
 use locklab_protocols::contract::{Fencing, Guarantee, Protocol};
 use locklab_protocols::model::{Bounds, CrashingNodes, FENCING};
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 const HEADINGS: [&str; 6] = ["lock", "fencing", "clients", "acquires", "faults", "states"];
 
@@ -47,6 +48,8 @@ struct Row {
     covers_server_crash: Option<bool>,
     /// The specification that its servers followed in a search with the default settings.
     specification: Option<Specification>,
+    /// The cases of its rules that any check has exercised.
+    coverage: Arc<Coverage>,
     rank: (Finding, usize, u64),
     states: u64,
 }
@@ -165,6 +168,17 @@ impl FencingTable {
         }
         let cells = [system.clients.to_string(), acquires.to_string(), faults];
         row.add(checked, (found, rank), cells, restrictions(&bounds));
+        self.add_coverage(subject);
+    }
+
+    /// Adds the rules that were exercised in a model of a lock that already has a row.
+    #[doc(hidden)]
+    pub fn add_coverage(&mut self, subject: &dyn ModelCheck) {
+        if let Some(coverage) = subject.system().lock.rule_coverage()
+            && subject.watched().contains(&Guarantee::Agreement)
+        {
+            self.row(subject.protocol(), None).coverage.add(coverage);
+        }
     }
 
     /// Adds the result of an instance of the fencing theorem.
@@ -203,6 +217,7 @@ impl FencingTable {
                 restrictions: Vec::new(),
                 covers_server_crash: None,
                 specification: None,
+                coverage: Arc::default(),
                 rank: (Finding::Nothing, 0, 0),
                 states: 0,
             });
@@ -300,8 +315,16 @@ impl Row {
     fn notes(&self) -> Vec<String> {
         let mut notes = Vec::from_iter(self.notes.iter().map(|it| format!("{}: {it}.", self.lock)));
         notes.extend(self.proof().map(|proof| {
+            let missed = self.coverage.missed().unwrap_or_default();
+            let missed = Vec::from_iter(missed.iter().map(ToString::to_string));
+            let cases = match missed.is_empty() {
+                true => "These steps exercised every case of its rules".to_owned(),
+                false => {
+                    format!("No step exercised these cases of its rules: {}", missed.join("; "))
+                }
+            };
             format!(
-                "{}: {proof}. Its servers followed it on every step that was checked.",
+                "{}: {proof}. Its servers followed it on every step that was checked. {cases}.",
                 self.lock
             )
         }));

@@ -2,10 +2,10 @@
 
 use super::{CheckVerdict, CheckedConfiguration, CheckedGuarantee};
 use crate::terminal::many;
-use locklab_models::{StepKind, StoryStep};
+use locklab_models::{ModelCheck, StepKind, StoryStep};
 use locklab_protocols::contract::{
-    Completion, Event, HostEvent, LeaseEvent, LockEvent, Observation, Sharing, StorageEvent,
-    WorkEvent,
+    Completion, Event, HostEvent, LeaseEvent, LockEvent, Observation, Protocol, Sharing,
+    StorageEvent, WorkEvent,
 };
 use locklab_protocols::id::NodeId;
 
@@ -64,7 +64,33 @@ pub fn moves(story: &[StoryStep]) -> Vec<String> {
 /// Like [`moves`]. For a semaphore, a step that changes the owners also counts the permits.
 #[doc(hidden)]
 pub fn moves_with_permits(story: &[StoryStep], sharing: Sharing) -> Vec<String> {
-    let Sharing::Permits(permits) = sharing else { return moves(story) };
+    moves_in(story, Wording { sharing, loses_disks: false })
+}
+
+/// What the description of a step needs to know about its model.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Wording {
+    sharing: Sharing,
+    loses_disks: bool,
+}
+
+impl Wording {
+    pub(super) fn of(subject: &dyn ModelCheck) -> Self {
+        let lock = subject.system().lock;
+        Self { sharing: lock.semantics().sharing, loses_disks: lock.loses_disks() }
+    }
+}
+
+pub(super) fn moves_in(story: &[StoryStep], wording: Wording) -> Vec<String> {
+    let told = |step: &StoryStep| match step.kind {
+        StepKind::Died { node, power: true, .. } if wording.loses_disks => {
+            format!("{}, and the disk of {node} is lost", told(step))
+        }
+        _ => told(step),
+    };
+    let Sharing::Permits(permits) = wording.sharing else {
+        return story.iter().map(told).collect();
+    };
     let line = |step: &StoryStep| {
         let in_use = step.seen.iter().rev().find_map(|seen| match &seen.event {
             Event::Owners { owners, .. } => Some(owners.len()),

@@ -21,11 +21,15 @@ const AFTERWARDS: Duration = Duration::from_secs(1);
 /// # Errors
 ///
 /// If no fault can bring a step about: which step.
-pub(super) fn plan(play: &StagedRun<'_>, times: &Times) -> Result<(Scenario, Schedule), String> {
+pub(super) fn plan(
+    play: &StagedRun<'_>,
+    times: &Times,
+    loss: DiskLoss,
+) -> Result<(Scenario, Schedule), String> {
     let end = duration(times.at.iter().copied().max().unwrap_or(0)) + AFTERWARDS;
     let mut faults = wrong_clocks(play.rates);
     faults.extend(pauses(play.route, times, end));
-    faults.extend(crashes(play.route, times)?);
+    faults.extend(crashes(play.route, times, loss)?);
     let schedule = Schedule {
         messages: messages(play.route, &times.at)?,
         timers: lengths(play.route, times),
@@ -109,7 +113,7 @@ fn pauses(route: &[RouteStep], times: &Times, end: Duration) -> Vec<Fault> {
     spans.into_iter().map(pause).collect()
 }
 
-fn crashes(route: &[RouteStep], times: &Times) -> Result<Vec<Fault>, String> {
+fn crashes(route: &[RouteStep], times: &Times, loss: DiskLoss) -> Result<Vec<Fault>, String> {
     let mut faults = Vec::new();
     for (place, stop) in route.iter().enumerate() {
         let Some(death) = stop.crash else { continue };
@@ -126,7 +130,7 @@ fn crashes(route: &[RouteStep], times: &Times) -> Result<Vec<Fault>, String> {
             Some(steps) => FaultDuration::For(duration(times.at[place + steps] - times.at[place])),
             None => FaultDuration::UntilHeal,
         };
-        let disk = if death.power { DiskLoss::UnsyncedLost } else { DiskLoss::Kept };
+        let disk = if death.power { loss } else { DiskLoss::Kept };
         let crash = Crash { target: Target::from(node).into(), lasting, disk, flush: false };
         let when = StrikeTime::At(duration(times.at[place]));
         faults.push(Fault { when, kind: FaultSpec::Crash(crash) });

@@ -1,11 +1,12 @@
 //! What Locklab finds in a lock that declares neither promises nor models.
 
 use super::quirky_lease::*;
+use locklab::model::ModelConfig;
 use locklab::prelude::*;
 use locklab::scenarios::determinism::Divergence;
 use locklab::scenarios::registry::RegisteredLock;
 use locklab::scenarios::search::standard::{Outcome, Scope};
-use locklab_models::defaults::{derived_models, walk_models, walk_steps};
+use locklab_models::defaults::{derived_disk_loss, derived_models, walk_models, walk_steps};
 use locklab_models::{CheckOutcome, CheckReport, Limits, ModelCheck};
 
 fn lock<const QUIRK: u8>() -> RegisteredLock {
@@ -69,6 +70,61 @@ fn a_panic_is_a_crash_only_after_synced_data_was_lost() {
     assert!(run.story().matches("this counts as a crash").count() > 1, "{}", run.story());
     let early = restart("1ms", "unsynced-lost");
     assert_eq!(early.run::<Quirky<NEEDS_DISK>>(1).broken_promises(), [Guarantee::Agreement]);
+}
+
+#[test]
+fn a_servers_lost_disk_does_not_excuse_the_panic_of_a_client() {
+    let wiped = restart("20s", "wiped");
+    let run = wiped.run::<Quirky<CHECKS_TOKENS>>(1);
+    assert_eq!(run.broken_promises(), [Guarantee::Agreement]);
+    assert!(run.story().contains("an old token"), "{}", run.story());
+    assert_eq!(restart("20s", "kept").run::<Quirky<CHECKS_TOKENS>>(1).broken_promises(), []);
+}
+
+#[test]
+fn a_panic_in_a_continuation_is_a_counterexample() {
+    let lock = Lease { lease: Duration::from_secs(10), quirk: TIRES };
+    let mut model = ModelConfig::up_to_faults(lock, 2, 0).with_acquires(1, 2);
+    model.watch = vec![Guarantee::Progress];
+    let report =
+        model.erased().check(Limits { threads: 1, breadth: 100_000, states: 1 }, &mut |_| true);
+    let [(_, CheckOutcome::Broken { reason, .. })] = &report.outcomes[..] else {
+        panic!("{report:?}")
+    };
+    assert!(reason.contains("too many attempts, in a fault-free continuation"), "{reason}");
+}
+
+#[test]
+fn a_late_reply_alone_shows_a_deadline_beyond_that_of_the_server() {
+    let late = |by: &str, more: &str| {
+        let delay = format!("{{ from = 'servers', to = 'client 1', by = '{by}', for = '20s' }}");
+        let text =
+            format!("name = 'late'\nclients = 1\n[[fault]]\nwhen = '0s'\ndelay = {delay}\n{more}");
+        Scenario::from_toml("late.toml", &text).unwrap()
+    };
+    // The client trusts half of the lease of 10 s.
+    assert_eq!(late("4800ms", "").run::<Quirky<TRUSTS_LATE_GRANTS>>(1).broken_promises(), []);
+    assert_eq!(late("6s", "").run::<Quirky<SOUND>>(1).broken_promises(), []);
+    let other_pause = "[[fault]]\nwhen = '0s'\npause = { target = 'storage', for = '1s' }";
+    for scenario in [late("5500ms", ""), late("5500ms", other_pause)] {
+        let run = scenario.run::<Quirky<TRUSTS_LATE_GRANTS>>(1);
+        assert_eq!(run.broken_promises(), [Guarantee::MutualExclusion]);
+        assert!(run.story().contains("c1 trusts its lease of L1 for too long"), "{}", run.story());
+    }
+    // The lock promises nothing for a client that pauses, and the run has no second holder.
+    let own_pause = other_pause.replace("storage", "client 1");
+    let paused = late("5500ms", &own_pause);
+    assert!(!paused.run::<Quirky<TRUSTS_LATE_GRANTS>>(1).is_broken(Guarantee::MutualExclusion));
+}
+
+#[test]
+fn a_derived_model_finds_the_token_that_a_lost_disk_repeats() {
+    let model = derived_disk_loss(lock::<SOUND>().description(), Default::default()).unwrap();
+    let report = model.check(Limits { threads: 1, breadth: 500_000, states: 1 }, &mut |_| true);
+    assert!(
+        matches!(report.outcomes[..], [(Guarantee::TokenOrder, CheckOutcome::Broken { .. })]),
+        "{report:?}"
+    );
 }
 
 #[test]

@@ -19,6 +19,12 @@ pub(super) const RANDOM: u8 = 5;
 pub(super) const TICKS: u8 = 6;
 /// It sends itself ever higher numbers.
 pub(super) const COUNTS: u8 = 7;
+/// Its client waits for a grant forever, and counts the lease from its arrival.
+pub(super) const TRUSTS_LATE_GRANTS: u8 = 8;
+/// Its client panics if a token is not larger than its last one.
+pub(super) const CHECKS_TOKENS: u8 = 9;
+/// Its client panics at its fourth attempt, which is beyond the bounds of a small model.
+pub(super) const TIRES: u8 = 10;
 
 const RETRY: Duration = Duration::from_millis(200);
 
@@ -40,7 +46,7 @@ locklab::data! {
     pub(super) enum Message { Ask(Claim), Grant(Claim, Token), Free(LockId, Token), Count(u64) }
     pub(super) enum Timer { Tick, Retry(LockId), Expiry(LockId) }
     pub(super) struct Server { settings: Lease, ticks: u32, last: Token, holds: BTreeMap<LockId, (Owner, Token)>, expired: BTreeSet<LockId> }
-    pub(super) struct Client { settings: Lease, owner: Owner, attempts: u64, asked: BTreeMap<LockId, u64>, held: BTreeMap<LockId, Token> }
+    pub(super) struct Client { settings: Lease, owner: Owner, attempts: u64, asked: BTreeMap<LockId, u64>, held: BTreeMap<LockId, Token>, last: Token }
 }
 
 impl Server {
@@ -134,8 +140,11 @@ impl Node for Client {
             }
             Input::Fired(Timer::Retry(lock)) => {
                 self.attempts += 1;
+                assert!(self.settings.quirk != TIRES || self.attempts < 4, "too many attempts");
                 self.asked.insert(lock, self.attempts);
-                fx.arm(Timer::Retry(lock), Clock::Monotonic, RETRY..=RETRY * 2);
+                if self.settings.quirk != TRUSTS_LATE_GRANTS {
+                    fx.arm(Timer::Retry(lock), Clock::Monotonic, RETRY..=RETRY * 2);
+                }
                 fx.send(
                     ServerId(1),
                     Message::Ask(Claim { lock, owner: self.owner, attempt: self.attempts }),
@@ -144,6 +153,9 @@ impl Node for Client {
             Input::Message {
                 body: Message::Grant(Claim { lock, owner, attempt }, token), ..
             } if owner == self.owner && self.asked.get(&lock) == Some(&attempt) => {
+                if self.settings.quirk == CHECKS_TOKENS {
+                    assert!(token > std::mem::replace(&mut self.last, token), "an old token");
+                }
                 self.asked.remove(&lock);
                 self.held.insert(lock, token);
                 fx.disarm(Timer::Retry(lock));
@@ -202,6 +214,7 @@ impl Protocol for Lease {
             attempts: 0,
             asked: BTreeMap::new(),
             held: BTreeMap::new(),
+            last: Token(0),
         }
     }
 

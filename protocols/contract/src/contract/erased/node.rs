@@ -4,22 +4,33 @@ use super::value::{ErasedChange, ErasedDisk, Value};
 use crate::contract::effects::{EffectList, Effects};
 use crate::contract::node::{Disk, Input, InputOf, Node, OperatorAct};
 use crate::contract::portable::Serializable;
-use crate::contract::specification::Step;
+use crate::contract::specification::{Coverage, Step};
 use crate::id::{LockId, NodeId};
 use std::any::{Any, type_name};
 use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
+use std::sync::Arc;
 
 /// A server or a client of some protocol. It compares, hashes, prints and steps as the typed node
 /// does.
 pub struct ErasedNode(Box<dyn AnyNode>, pub(super) RuleCheck);
 
 /// Whether the steps of a node are checked against its rules, and with what result.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone)]
 pub(super) enum RuleCheck {
     Off,
-    Followed,
+    Followed(Arc<Coverage>),
     Broken(&'static str),
+}
+
+impl RuleCheck {
+    pub(super) fn coverage(&self) -> Option<&Coverage> {
+        if let Self::Followed(coverage) = self { Some(coverage) } else { None }
+    }
+
+    pub(super) fn broken(&self) -> Option<&'static str> {
+        if let Self::Broken(rule) = self { Some(rule) } else { None }
+    }
 }
 
 type ErasedEffects = EffectList<Value, Value, ErasedChange>;
@@ -66,12 +77,13 @@ where
             Input::Drawn(drawn) => Input::Drawn(drawn),
         };
         let mut typed = Effects::<N>::default();
-        let recorded = (*rules == RuleCheck::Followed).then(|| (self.clone(), input.clone()));
+        let recorded = rules.coverage().map(|_| (self.clone(), input.clone()));
         Node::step(self, input, &mut typed);
-        if let Some((before, input)) = recorded
-            && let Some(rule) = N::broken_rule(&Step::new(&before, &input, self, &typed))
-        {
-            *rules = RuleCheck::Broken(rule);
+        if let Some((before, input)) = recorded {
+            let step = Step::new(&before, &input, self, &typed);
+            if let Some(rule) = N::broken_rule(&Step { coverage: rules.coverage(), ..step }) {
+                *rules = RuleCheck::Broken(rule);
+            }
         }
         erase::<N>(typed, fx);
     }
@@ -158,17 +170,21 @@ impl Node for ErasedNode {
     fn operated(&self, act: OperatorAct) -> Vec<(NodeId, Value)> {
         self.0.operated(act)
     }
+
+    fn has_broken_a_rule(&self) -> bool {
+        self.1.broken().is_some()
+    }
 }
 
 impl Clone for ErasedNode {
     fn clone(&self) -> Self {
-        Self(self.0.copy(), self.1)
+        Self(self.0.copy(), self.1.clone())
     }
 }
 
 impl PartialEq for ErasedNode {
     fn eq(&self, other: &Self) -> bool {
-        self.1 == other.1 && self.0.equals(&*other.0)
+        self.1.broken() == other.1.broken() && self.0.equals(&*other.0)
     }
 }
 
@@ -177,7 +193,7 @@ impl Eq for ErasedNode {}
 impl Hash for ErasedNode {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.0.hash_into(state);
-        if let RuleCheck::Broken(rule) = self.1 {
+        if let Some(rule) = self.1.broken() {
             rule.hash(state);
         }
     }

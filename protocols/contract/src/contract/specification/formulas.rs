@@ -3,6 +3,9 @@
 #[cfg(test)]
 mod tests;
 
+use super::coverage::{Case, Coverage};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+
 /// The value of a term. A member of a declared sort is a number that identifies it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Value {
@@ -64,6 +67,8 @@ pub(super) enum Term {
     /// A relation between each term and the next.
     Chain(fn(Value, Value) -> bool, Vec<Term>),
     ForAll(&'static str, Box<Term>),
+    /// A term that exercises the [`Case`] with this index, unless it is false or unknown.
+    Case(usize, Box<Term>),
 }
 
 /// The definitions and the rules of an SMT-LIB file.
@@ -71,6 +76,7 @@ pub(super) enum Term {
 pub struct Formulas {
     pub(super) definitions: Vec<(&'static str, Term)>,
     pub(super) rules: Vec<(&'static str, Term)>,
+    pub(super) cases: Vec<Case>,
 }
 
 impl Formulas {
@@ -85,7 +91,20 @@ impl Formulas {
 
     /// Returns the name of the first rule that is false.
     pub fn broken_rule(&self, abstraction: &dyn Abstraction) -> Option<&'static str> {
-        let mut evaluator = Evaluator::new(self, abstraction, &[]);
+        self.first_false(Evaluator::new(self, abstraction, &[]))
+    }
+
+    /// Like [`broken_rule`](Self::broken_rule), and records the cases that are exercised.
+    pub(super) fn broken_rule_covering(
+        &'static self,
+        abstraction: &dyn Abstraction,
+        coverage: &Coverage,
+    ) -> Option<&'static str> {
+        let exercised = coverage.flags(&self.cases);
+        self.first_false(Evaluator { exercised, ..Evaluator::new(self, abstraction, &[]) })
+    }
+
+    fn first_false(&self, mut evaluator: Evaluator<'_>) -> Option<&'static str> {
         let mut rules = self.rules.iter();
         rules.find(|(_, rule)| evaluator.value(rule) == Value::Bool(false)).map(|(name, _)| *name)
     }
@@ -105,6 +124,8 @@ struct Evaluator<'a> {
     frame: usize,
     /// The values of the definitions without parameters that have been evaluated.
     constants: Vec<Option<Value>>,
+    /// A flag for each case; empty if none are recorded.
+    exercised: &'a [AtomicBool],
 }
 
 impl<'a> Evaluator<'a> {
@@ -112,7 +133,7 @@ impl<'a> Evaluator<'a> {
         let mut stack = Vec::with_capacity(32);
         stack.extend(arguments.iter().copied().map(Value::Number));
         let constants = vec![None; formulas.definitions.len()];
-        Self { formulas, abstraction, stack, frame: 0, constants }
+        Self { formulas, abstraction, stack, frame: 0, constants, exercised: &[] }
     }
 
     /// Most terms are leaves, which are not worth a call.
@@ -159,6 +180,16 @@ impl<'a> Evaluator<'a> {
                     value
                 });
                 unless(false, instances)
+            }
+            Term::Case(case, term) => {
+                let value = self.value(term);
+                // Reading first keeps threads from competing for the flags.
+                if !matches!(value, Value::Bool(false) | Value::Unknown)
+                    && let Some(flag) = self.exercised.get(*case).filter(|it| !it.load(Relaxed))
+                {
+                    flag.store(true, Relaxed);
+                }
+                value
             }
         }
     }

@@ -1,6 +1,7 @@
 //! Reads the part of SMT-LIB that the specifications use. They are part of the source code, so
 //! anything else is a bug, and panics.
 
+use super::coverage::Case;
 use super::formulas::{Formulas, Term, Value};
 use std::collections::BTreeMap;
 
@@ -11,6 +12,15 @@ enum Expression {
 }
 
 use Expression::{Atom, List};
+
+impl Expression {
+    fn text(&self) -> String {
+        match self {
+            Atom(name) => (*name).to_owned(),
+            List(list) => format!("({})", Vec::from_iter(list.iter().map(Self::text)).join(" ")),
+        }
+    }
+}
 
 /// Splits a text into S-expressions. A symbol between bars loses them.
 fn expressions(mut text: &'static str) -> Vec<Expression> {
@@ -47,12 +57,15 @@ fn binding(declaration: &Expression) -> (&'static str, &'static str) {
     }
 }
 
-/// The names that are in scope.
+/// The names that are in scope, and the cases so far.
 #[derive(Default)]
 struct Scope {
     definitions: BTreeMap<&'static str, usize>,
     constructors: Vec<&'static str>,
     variables: Vec<&'static str>,
+    /// The name of the current rule or definition.
+    current: &'static str,
+    cases: Vec<Case>,
 }
 
 pub(super) fn parse(text: &'static str) -> Formulas {
@@ -68,6 +81,7 @@ pub(super) fn parse(text: &'static str) -> Formulas {
             }
             [Atom("define-fun"), Atom(name), List(parameters), _, body] => {
                 scope.variables = parameters.iter().map(|it| binding(it).0).collect();
+                scope.current = name;
                 definitions.push((*name, scope.term(body)));
                 scope.definitions.insert(name, definitions.len() - 1);
                 scope.variables.clear();
@@ -75,16 +89,27 @@ pub(super) fn parse(text: &'static str) -> Formulas {
             [Atom("assert"), List(named)]
                 if let [Atom("!"), rule, Atom(":named"), Atom(name)] = &named[..] =>
             {
+                scope.current = name;
                 rules.push((*name, scope.term(rule)));
             }
             // Declarations, and queries for the solver.
             _ => {}
         }
     }
-    Formulas { definitions, rules }
+    Formulas { definitions, rules, cases: scope.cases }
 }
 
 impl Scope {
+    /// Makes a term a case, which this expression describes.
+    fn case(&mut self, term: Term, description: &Expression) -> Term {
+        self.cases.push(Case { of: self.current, formula: description.text() });
+        Term::Case(self.cases.len() - 1, Box::new(term))
+    }
+
+    fn cases(&mut self, terms: Vec<Term>, expressions: &[Expression]) -> Vec<Term> {
+        terms.into_iter().zip(expressions).map(|(term, it)| self.case(term, it)).collect()
+    }
+
     fn term(&mut self, expression: &Expression) -> Term {
         let (name, rest) = match expression {
             Atom(name) => (*name, &[][..]),
@@ -105,9 +130,12 @@ impl Scope {
         match (name, terms.len()) {
             ("not", 1) => not(terms.remove(0)),
             ("and", _) => Term::And(terms),
-            ("or", _) => Term::Or(terms),
-            ("=>", 2) => Term::Or(vec![not(terms.remove(0)), terms.remove(0)]),
-            ("ite", 3) => Term::IfThenElse(terms),
+            ("or", _) => Term::Or(self.cases(terms, rest)),
+            ("=>", 2) => Term::Or(vec![not(self.case(terms.remove(0), &rest[0])), terms.remove(0)]),
+            ("ite", 3) => {
+                let branches = self.cases(terms.split_off(1), &rest[1..]);
+                Term::IfThenElse(terms.into_iter().chain(branches).collect())
+            }
             ("=", _) => Term::Chain(|a, b| a == b, terms),
             ("distinct", 2) => Term::Chain(|a, b| a != b, terms),
             ("<", _) => Term::Chain(|a, b| a < b, terms),

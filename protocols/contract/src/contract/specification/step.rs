@@ -1,5 +1,6 @@
 //! A recorded step of a node, and its parts between writes.
 
+use super::{Abstraction, Coverage, Formulas};
 use crate::contract::effects::{Effect, Effects};
 use crate::contract::node::{Disk, DiskChange, Input, InputOf, Node};
 use crate::id::{Incarnation, NodeId};
@@ -18,6 +19,7 @@ pub struct Step<'a, N: Node> {
     pub after: &'a N,
     /// Its effects.
     pub effects: &'a Effects<N>,
+    pub(crate) coverage: Option<&'a Coverage>,
 }
 
 /// The effects of a step from one write up to the next. A crash can end a step after any part.
@@ -48,7 +50,19 @@ impl<'a, N: Node> Step<'a, N> {
         after: &'a N,
         effects: &'a Effects<N>,
     ) -> Self {
-        Self { before, input, after, effects }
+        Self { before, input, after, effects, coverage: None }
+    }
+
+    /// Returns the first of these rules that is false in an abstraction of this step.
+    pub fn broken_rule(
+        &self,
+        rules: &'static Formulas,
+        view: &dyn Abstraction,
+    ) -> Option<&'static str> {
+        match self.coverage {
+            Some(coverage) => rules.broken_rule_covering(view, coverage),
+            None => rules.broken_rule(view),
+        }
     }
 
     /// Returns true for the first step after a crash, which may have left writes unsynced.

@@ -1,12 +1,48 @@
 //! What a step does to the lock table, in the terms of the specification.
 
 use super::has_index_tokens;
-use crate::raft::RaftServer;
-use crate::raft::lock_table::Answer;
+use crate::raft::lock_table::{Answer, Operation};
+use crate::raft::log::{Index, Proposal};
 use crate::raft::message::RaftMessage;
-use locklab_contract::contract::Input;
+use crate::raft::{RaftChange, RaftServer};
 use locklab_contract::contract::specification::Step;
+use locklab_contract::contract::{Effect, Input};
 use locklab_contract::stable_hash::StableHasher;
+
+/// The rule that the proof assumes of the lock table.
+pub(super) const RULE: &str =
+    "the lock table changes only by applying each committed entry once, in order";
+
+/// Applies the newly committed entries to a copy of the table, and compares the results. Products
+/// change the table in further ways, and are not checked.
+pub(super) fn follows_log(Step { before, after, effects, .. }: &Step<'_, RaftServer>) -> bool {
+    if after.last_applied != after.commit_index {
+        return false;
+    }
+    if !has_index_tokens(&after.settings) {
+        return true;
+    }
+    if before.commit_index == after.commit_index {
+        return before.table == after.table;
+    }
+    // The step may already have compacted the entries that it has applied.
+    let mut log = before.log().clone();
+    for effect in effects.as_slice() {
+        match effect {
+            Effect::Write(RaftChange::Append { after, slots }) => log.replace_after(*after, slots),
+            Effect::Write(RaftChange::Install(snapshot)) => return snapshot.table == after.table,
+            _ => {}
+        }
+    }
+    let same_token = after.settings.service.rules().same_token;
+    let mut table = before.table.clone();
+    for index in (before.commit_index.0 + 1..=after.commit_index.0).map(Index) {
+        if let Some(Proposal::Table(operation)) = log.entry(index).map(|entry| &entry.proposal) {
+            table.apply(index, operation, same_token, &mut Vec::new());
+        }
+    }
+    table == after.table
+}
 
 #[derive(Default)]
 pub(super) struct TableChanges {
@@ -14,7 +50,8 @@ pub(super) struct TableChanges {
     pub(super) tokens: Vec<u64>,
     /// The ids of the new sessions.
     pub(super) sessions: Vec<u64>,
-    /// For each command whose cached answer changes, the result before and after the step.
+    /// For each command that is applied again or whose cached answer changes, the result before and
+    /// after the step.
     pub(super) results: Vec<[u64; 2]>,
 }
 
@@ -29,6 +66,14 @@ impl TableChanges {
             let [was, is] = [old.hold(id), lock.hold].map(|it| it.map(|it| (it.session, it.token)));
             changes.tokens.extend(is.filter(|_| is != was).map(|(_, token)| token.0));
         }
+        let applied = (before.commit_index.0 + 1..=after.commit_index.0).map(Index);
+        let commands =
+            Vec::from_iter(applied.filter_map(|index| match after.log().entry(index)?.proposal {
+                Proposal::Table(Operation::Command { session, sequence, .. }) => {
+                    Some((session, sequence))
+                }
+                _ => None,
+            }));
         for (id, session) in new.sessions() {
             let Some(earlier) = old.session(id).filter(|it| it.owner == session.owner) else {
                 changes.sessions.push(id.0);
@@ -36,8 +81,12 @@ impl TableChanges {
             };
             // A session forgets the answers that its client has acknowledged.
             let answers = earlier.answers.range(session.answered_below..);
-            let pairs = answers.filter_map(|(number, it)| Some([it, session.answers.get(number)?]));
-            changes.results.extend(pairs.filter(|[was, is]| was != is).map(|it| it.map(result)));
+            for (sequence, was) in answers {
+                let is = session.answers.get(sequence).unwrap_or(was);
+                if is != was || commands.contains(&(id, *sequence)) {
+                    changes.results.push([was, is].map(result));
+                }
+            }
         }
         changes
     }

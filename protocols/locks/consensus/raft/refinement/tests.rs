@@ -130,3 +130,33 @@ fn a_read_needs_a_later_broadcast_and_a_commit_of_the_current_term() {
         it.effects.send(ClientId(1), RaftMessage::Holder(holder));
     });
 }
+
+#[test]
+fn the_table_is_what_the_committed_entries_give() {
+    let owner = locklab_contract::id::Owner::first(ClientId(1));
+    let open =
+        crate::raft::lock_table::Operation::OpenSession { owner, attempt: 1, instead_of: None };
+    let entry = Arc::new(LogEntry { term: Term(1), proposal: Proposal::Table(open) });
+    let Input::Message { body: RaftMessage::AppendEntries(append), .. } = append(1, 0, 1) else {
+        unreachable!()
+    };
+    let append = AppendEntries { entries: vec![entry], leader_commit: Index(1), ..append };
+    let applied = Taken::new(&follower(), message(RaftMessage::AppendEntries(append)));
+    applied.breaks("each committed entry", |it| it.after.table = it.before.table.clone());
+    let timeout = Taken::new(&applied.after, Input::Fired(RaftTimer::Election));
+    timeout.breaks("each committed entry", |it| it.after.table = Default::default());
+}
+
+#[test]
+fn a_follower_may_pass_on_the_answer_to_a_read_but_not_give_one() {
+    use locklab_contract::contract::Effect;
+    let holder = Holder { number: 1, lock: LockId(1), holder: None };
+    let relay = RaftMessage::Relay(Box::new(ClientMessage::Holder(holder)), ClientId(1));
+    let direct = Effect::Send { to: ClientId(1).into(), body: RaftMessage::Holder(holder) };
+    let mut passed_on = Taken::new(&follower(), message(relay.clone()));
+    passed_on.effects.push(direct);
+    let Taken { before, input, after, effects } = &passed_on;
+    assert_eq!(broken_rule(&Step::new(before, input, after, effects)), None);
+    passed_on.breaks("a read is answered only", |it| it.input = vote(0, false));
+    passed_on.breaks("a read is answered only", |it| it.effects.send(ServerId(3), relay));
+}

@@ -99,3 +99,17 @@ fn only_an_exhaustive_search_behind_a_full_fence_passes() {
         assert!(text.contains(expected), "no `{expected}` in:\n{text}");
     }
 }
+
+#[test]
+fn a_proved_row_names_the_cases_that_no_step_exercised() {
+    use locklab_protocols::locks::raft::{Raft, RaftSettings};
+    let settings = RaftSettings { first_leader: 1, ..Default::default() };
+    let model = ModelConfig::up_to_faults(Raft { servers: 3, settings }, 2, 0).with_acquires(1, 2);
+    let model = model.checking(Guarantee::Agreement).ignoring(&[Guarantee::Progress]).erased();
+    let report = model.check(Limits { threads: 1, breadth: 100_000, states: 1 }, &mut |_| true);
+    let mut table = FencingTable::default();
+    table.add(&model, &CheckedConfiguration::of(&model, &report), Some(true));
+    let text = table.text(&Terminal::plain(10_000));
+    assert!(text.contains("No step exercised") && text.contains("`(proposes after)`"), "{text}");
+    assert!(!text.contains("`(= (role after) leader)`"), "{text}");
+}

@@ -64,3 +64,27 @@ fn the_first_false_rule_is_named() {
     );
     assert_eq!(rules.broken_rule(&Numbers), Some("a square (of 2) is smaller"));
 }
+
+#[test]
+fn a_case_is_exercised_only_if_it_decides() {
+    let rules: &Formulas = Box::leak(Box::new(Formulas::parse(
+        "(define-fun small ((a Int)) Bool (or (< a 3) (= a 3) (= a 1)))
+         (assert (! (forall ((a Int)) (=> (< 0 a) (small a))) :named |all are small|))
+         (assert (! (=> (= colour green) (< 1 2)) :named |green is fine|))
+         (assert (! (= 1 (ite (= colour red) 1 2)) :named |red is first|))",
+    )));
+    let coverage = Coverage::default();
+    let total = Coverage::default();
+    total.add(&coverage);
+    assert_eq!(total.missed(), None);
+    assert_eq!(rules.broken_rule_covering(&Numbers, &coverage), None);
+    total.add(&coverage);
+    assert_eq!(
+        Vec::from_iter(total.missed().unwrap().iter().map(ToString::to_string)),
+        [
+            "`(= a 1)` in \"small\"",
+            "`(= colour green)` in \"green is fine\"",
+            "`2` in \"red is first\""
+        ]
+    );
+}

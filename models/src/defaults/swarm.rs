@@ -1,0 +1,111 @@
+//! Models for walks that combine a lock's optional features.
+//!
+//! Bugs hide where features meet, such as a snapshot during a membership change. No exhaustive search
+//! can afford every combination, so each model enables a random half of the settings that a search
+//! varies (swarm testing; Groce et al., ISSTA 2012). A walk is short, so a number gets its smallest values.
+
+use super::{are_derived, within_promises};
+use crate::state::MOST_NODES;
+use locklab_core::contract::{Erased, Guarantee, Protocol, Sharing};
+use locklab_core::family::{Description, Draw, DrawnValues, Values};
+use locklab_core::model::{ModelConfig, ModelSize};
+use locklab_core::stable_hash::StableHasher;
+use std::collections::BTreeSet;
+use std::hash::Hash;
+
+/// The number of combinations for one lock.
+const COMBINATIONS: u64 = 64;
+
+/// The number of acquires by each client.
+const ACQUIRES: u8 = 8;
+
+/// Returns models with unlimited faults, for a lock that has a specification or no models of its own.
+/// The others restrict their models to assumptions that are not among their promises.
+pub fn combined_models(lock: &Description, size: ModelSize) -> Vec<ModelConfig<Erased>> {
+    let default = lock.build.and_then(|build| build(lock, &Default::default(), None).ok());
+    let applies = default.is_some_and(|it| it.specification().is_some()) || are_derived(lock);
+    let count = if applies { COMBINATIONS } else { 0 };
+    let mut models = Vec::from_iter((0..count).filter_map(|it| Combination(it).model(lock, size)));
+    let mut seen = BTreeSet::new();
+    models.retain(|model| seen.insert((model.setting.protocol.servers(), model.servers.clone())));
+    models
+}
+
+/// The random choices of one model.
+struct Combination(u64);
+
+impl Combination {
+    fn below(&self, choice: impl Hash, bound: usize) -> usize {
+        (StableHasher::hash_of(&(self.0, choice)) % bound.max(1) as u64) as usize
+    }
+
+    fn has(&self, feature: &str) -> bool {
+        self.below(feature, 2) == 0
+    }
+
+    /// Returns a value as it is written in a scenario file. The length of a time does not matter.
+    fn value(&self, draw: &Draw) -> Option<&'static str> {
+        match draw.from {
+            DrawnValues::OneOf(values) => {
+                let mut values = values.to_vec();
+                values.sort_by_key(|value| value.parse::<u64>().ok());
+                let is_number = values.first()?.parse::<u64>().is_ok();
+                let choices = if is_number { values.len().min(3) } else { values.len() };
+                Some(values[self.below((draw.key, "value"), choices)])
+            }
+            DrawnValues::OfLease { .. } => Some("1s"),
+        }
+    }
+
+    /// Returns `None` if the settings do not go together, or leave nothing to check.
+    fn model(&self, lock: &Description, size: ModelSize) -> Option<ModelConfig<Erased>> {
+        let mut settings = Vec::new();
+        let mut names = Vec::new();
+        for draw in lock.draws.iter().filter(|draw| self.has(draw.key)) {
+            let text = self.value(draw)?;
+            let value = match lock.settings.iter().find(|it| it.key == draw.key)?.values {
+                Values::Duration { .. } | Values::Word(_) => text.into(),
+                Values::Number { .. } | Values::Flag => text.parse().ok()?,
+            };
+            settings.push((draw.key.to_owned(), value));
+            names.push(format!("{} = {text}", draw.key));
+        }
+        let drawn = lock.drawn_servers.get(self.below("servers", lock.drawn_servers.len()));
+        let servers = size.servers.or(drawn.copied());
+        let protocol = lock.build?(lock, &settings.into_iter().collect(), servers).ok()?;
+        let has_size = servers.is_none_or(|servers| servers == protocol.servers());
+        if !has_size || protocol.servers() + size.clients() >= MOST_NODES {
+            return None;
+        }
+        let protocol = protocol.checking_steps();
+        let protocol = if are_derived(lock) { protocol.skipping_idle_ticks() } else { protocol };
+        let config = ModelConfig::up_to_faults(protocol, size.clients(), u8::MAX);
+        let config = self.with_workload(config, &mut names).with_acquires(ACQUIRES, u8::MAX);
+        // Crashes within a step would multiply its cost, and the exhaustive models have them.
+        let config = config.with_bounds(|bounds| bounds.crashes_when_idle = true);
+        let config = config.checking(Guarantee::Agreement).ignoring(&[Guarantee::Progress]);
+        within_promises(if names.is_empty() { config } else { config.named(&names.join(", ")) })
+    }
+
+    fn with_workload(
+        &self,
+        config: ModelConfig<Erased>,
+        names: &mut Vec<String>,
+    ) -> ModelConfig<Erased> {
+        let lock = &config.setting.protocol;
+        let semantics = lock.semantics();
+        let mut config = match self.below("workload", 6) {
+            0 if lock.takes_sets() => config.with_lock_sets(),
+            1 if semantics.reentrant => config.with_nested_acquires(),
+            2 if semantics.sharing == Sharing::Modes => config.with_readers(),
+            _ => config,
+        };
+        names.extend(config.servers.take());
+        let asks_owner = semantics.confirms && self.has("ownership checks");
+        names.extend(asks_owner.then(|| "ownership checks".to_owned()));
+        config.with_workload(|workload| {
+            workload.asks_owner = asks_owner;
+            workload.sections = Some(ACQUIRES.into());
+        })
+    }
+}
