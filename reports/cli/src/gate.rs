@@ -16,7 +16,7 @@ use super::{heading, note, parse_report, read_text, saved_test};
 use clap::Args;
 use locklab_formats::exit::Exit;
 use locklab_formats::gate::{
-    Baseline, BaselineChange, ChangeReason, GateVerdict, Syncs, Tolerances, check_whole,
+    Baseline, BaselineChange, ChangeReason, Findings, GateVerdict, Syncs, Tolerances, check_whole,
 };
 use locklab_formats::junit::gate_junit;
 use locklab_formats::markdown::gate_markdown;
@@ -27,6 +27,7 @@ use locklab_scenarios::program;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::sim::runs_are_stopped;
 use runs::Runner;
+use searches::Searches;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -103,6 +104,8 @@ impl Gate {
         }
         let required = self.require.for_scenarios()?;
         let syncs = baseline.as_ref().map(|it| Syncs::from_json(&it.text)).unwrap_or_default();
+        let accepted =
+            baseline.as_ref().map(|it| Findings::from_json(&it.text)).unwrap_or_default();
         let mut baseline =
             baseline.map_or(Ok(None), |baseline| self.parse_baseline(&baseline.text))?;
         let updated = self.update.then(|| Output::anew(&self.baseline)).transpose()?;
@@ -119,9 +122,13 @@ impl Gate {
         }
         let mut verdict = GateVerdict::with_syncs(comparable, &syncs, &report, &required.0)
             .map_err(CliError::asked)?;
-        if !self.update {
-            searches::add_findings(&mut verdict, &report, self.quiet);
-        }
+        let searches = Searches {
+            accepted: &accepted,
+            required: &required.0,
+            is_update: self.update,
+            quiet: self.quiet,
+        };
+        let findings = searches.run(&report, &mut verdict);
         if runs_are_stopped() {
             note(false, "interrupted; nothing was compared");
             return Ok(Exit::Stopped);
@@ -143,7 +150,7 @@ impl Gate {
                 baseline.as_ref(),
                 self.report.as_deref(),
             );
-            file.write(|to| to.write_all(Syncs::of(&report).to_json(&new).as_bytes()));
+            file.write(|to| to.write_all(Syncs::of(&report).to_json(&new, &findings).as_bytes()));
         }
         Ok(if self.update || verdict.is_green() { Exit::Fine } else { Exit::Broken })
     }

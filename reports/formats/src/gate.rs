@@ -22,6 +22,7 @@ mod baseline;
 mod cells;
 mod change;
 mod evidence;
+mod findings;
 mod gated_measure;
 mod measures;
 mod models;
@@ -35,6 +36,8 @@ mod version_1;
 pub use baseline::{Baseline, BaselineCell, BaselineModel, BaselinePair, BaselineScenario};
 pub use baseline::{BaselineError, SCHEMA};
 pub use change::{BaselineChange, ChangeReason};
+#[doc(hidden)]
+pub use findings::{Finding, Findings};
 pub use gated_measure::{BaselineMeasure, GatedMeasure, Tolerances};
 #[doc(hidden)]
 pub use syncs::Syncs;

@@ -3,6 +3,7 @@
 //! [`Baseline`] and [`GatedMeasure`](super::GatedMeasure) are frozen, so the file has these under a
 //! key of their own. They share the tolerance of disk writes.
 
+use super::findings::{FINDINGS, Findings};
 use super::{Baseline, BaselineMeasure, Pair};
 use crate::report::{Amount, Report, ReportMeasures, text_of};
 use locklab_scenarios::judge::estimate::ratio;
@@ -53,16 +54,18 @@ impl Syncs {
         serde_json::from_str(baseline).unwrap_or_default()
     }
 
-    /// Returns the file of a baseline with these syncs.
-    pub fn to_json(&self, baseline: &Baseline) -> String {
+    /// Returns the file of a baseline with these syncs and findings.
+    pub fn to_json(&self, baseline: &Baseline, findings: &Findings) -> String {
         #[derive(Serialize)]
         struct File<'a> {
             #[serde(flatten)]
             baseline: &'a Baseline,
             #[serde(flatten)]
             syncs: &'a Syncs,
+            #[serde(flatten)]
+            findings: &'a Findings,
         }
-        text_of(&File { baseline, syncs: self })
+        text_of(&File { baseline, syncs: self, findings })
     }
 
     pub(super) fn by_pair(&self) -> BTreeMap<Pair<'_>, BaselineMeasure> {
@@ -70,14 +73,16 @@ impl Syncs {
     }
 }
 
-/// Parses a baseline, and validates its syncs.
+/// Parses a baseline, and validates its syncs and findings.
 pub(super) fn parse_baseline(text: &str) -> serde_json::Result<Baseline> {
-    if serde_json::from_str::<Syncs>(text)?.syncs.is_empty() {
+    let has_findings = serde_json::from_str::<Findings>(text)?.are_recorded();
+    if serde_json::from_str::<Syncs>(text)?.syncs.is_empty() && !has_findings {
         return serde_json::from_str(text);
     }
     let mut file: serde_json::Map<_, _> = serde_json::from_str(text)?;
     file.remove(SYNCS);
-    // The syncs come last, so parsing the text finds any other error first, and gives its line.
+    file.remove(FINDINGS);
+    // These keys come last, so parsing the text finds any other error first, and gives its line.
     serde_json::from_value(file.into()).or_else(|_| serde_json::from_str(text))
 }
 

@@ -2,7 +2,7 @@
 
 use super::change::{BaselineChange, ChangeReason, REQUIRED};
 use super::evidence::{Assessment, FEW_RUNS};
-use super::{Baseline, Syncs, assess, cells};
+use super::{Baseline, Finding, Findings, Syncs, assess, cells};
 use crate::report::{ExpectedViolations, Report, ReportCell, ReportVerdict};
 use crate::terminal::many;
 use crate::visible::visible_record;
@@ -67,11 +67,49 @@ impl<'a> GateVerdict<'a> {
         Ok(Self { report, regressions, other_changes, undecided, baseline_runs })
     }
 
-    /// Adds a violated promise that a search has found. A baseline cannot accept it.
+    /// Adds a violated promise that a search has found, unless the baseline accepts it. No baseline
+    /// can accept the violation of a `required` guarantee.
     #[doc(hidden)]
-    pub fn add_finding(&mut self, lock: &str, guarantee: Guarantee, replay: String) {
-        let change = BaselineChange::of((lock, "a search"), guarantee.name(), ChangeReason::Breaks);
-        self.regressions.insert(0, change.between(REQUIRED, "broken").replayed(Some(replay)));
+    pub fn add_finding(
+        &mut self,
+        finding: &Finding,
+        accepted: &Findings,
+        required: &[Guarantee],
+        replay: String,
+    ) {
+        let Finding { protocol, search, guarantee } = finding;
+        let is_required = required.contains(guarantee);
+        if accepted.contains(finding) && !is_required {
+            return;
+        }
+        let place = (&**protocol, &*format!("the search `{search}`"));
+        let change = BaselineChange::of(place, guarantee.name(), ChangeReason::Breaks)
+            .replayed(Some(replay));
+        let is_in_a_scenario = self.report.sampled().any(|cell| {
+            (&cell.protocol, &*cell.guarantee) == (protocol, guarantee.name())
+                && cell.verdict == ReportVerdict::Broken
+                && cell.is_alarm()
+        });
+        // A baseline without searches cannot tell whether this is the bug that it has accepted.
+        if is_in_a_scenario && !accepted.are_recorded() && !is_required {
+            let change = BaselineChange { why: ChangeReason::New, ..change };
+            let change = change.between("not in the baseline", "broken");
+            self.other_changes.push(change.noted("it is not gated until the baseline is updated"));
+        } else {
+            let was = if is_required { REQUIRED } else { "not found" };
+            self.regressions.insert(0, change.between(was, "broken"));
+        }
+    }
+
+    /// Adds a regression for a lock of which the random search shows nothing.
+    #[doc(hidden)]
+    pub fn add_untested(&mut self, lock: &str, why: &str) {
+        let change = BaselineChange::of(
+            (lock, "the search `random`"),
+            "promises",
+            ChangeReason::NotExercised,
+        );
+        self.regressions.push(change.between(REQUIRED, "not exercised").noted(why));
     }
 
     /// The report that was judged.

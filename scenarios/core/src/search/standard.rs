@@ -1,6 +1,6 @@
 //! The searches that `cargo test` and the gate make on a user's lock.
 
-use super::{SearchTask, search_until_first};
+use super::{SearchTask, search, search_until_first};
 use crate::catalogue::cluster;
 use crate::questions::{Case, Question, Setup, Subject};
 use crate::registry::{RegisteredLock, Registry};
@@ -66,10 +66,28 @@ impl Scope {
         [Self::Random].into_iter().chain(Question::ALL.map(Self::Row))
     }
 
+    /// Returns its name in baselines.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Random => "random",
+            Self::Row(row) => row.name(),
+        }
+    }
+
     /// Searches a lock. A row gets runs in proportion to this number of random scenarios.
     pub fn search(self, lock: &RegisteredLock, runs: u64) -> Outcome {
+        self.search_beyond(lock, runs, &|_| false)
+    }
+
+    /// Like [`search`](Self::search), but a violation that is already known does not end it.
+    pub fn search_beyond(
+        self,
+        lock: &RegisteredLock,
+        runs: u64,
+        is_known: &dyn Fn(Guarantee) -> bool,
+    ) -> Outcome {
         match self {
-            Self::Random => search_at_random(lock, runs),
+            Self::Random => search_at_random(lock, runs, is_known),
             Self::Row(row) => search_row(
                 lock,
                 row,
@@ -79,10 +97,17 @@ impl Scope {
     }
 }
 
-fn search_at_random(lock: &RegisteredLock, runs: u64) -> Outcome {
+fn search_at_random(
+    lock: &RegisteredLock,
+    runs: u64,
+    is_known: &dyn Fn(Guarantee) -> bool,
+) -> Outcome {
     let registry = &Registry::empty().with_entries(vec![lock.clone()]);
-    let task = SearchTask { registry, first_seed: SEED, skip: 0, runs, corpus: None };
-    let found = search_until_first(task, &|| !runs_are_stopped(), &mut |_, _| {});
+    let task = || SearchTask { registry, first_seed: SEED, skip: 0, runs, corpus: None };
+    let mut found = search_until_first(task(), &|| !runs_are_stopped(), &mut |_, _| {});
+    if !found.findings.is_empty() && found.findings.iter().all(|it| is_known(it.guarantee)) {
+        found = search(task(), &|| !runs_are_stopped(), &mut |_, _| {});
+    }
     let failures = found.findings.into_iter().map(|it| Failure {
         scenario: it.scenario,
         seed: it.seed,
@@ -106,11 +131,14 @@ fn search_row(lock: &RegisteredLock, row: Question, seeds: u64) -> Outcome {
             guarantee: broken.guarantee,
         }
     });
+    let exercised = evidence.unfenced.exercised_runs
+        + evidence.fenced.as_ref().map_or(0, |it| it.exercised_runs);
     let untested = match evidence.affected_runs {
         _ if !evidence.injectable => {
             Some("some or all of these faults cannot be injected into this lock")
         }
         0 => Some("the lock did not notice these faults"),
+        _ if exercised == 0 => Some("no run had both competing clients and a finished job"),
         _ => None,
     };
     conclude(failures.collect(), untested)
