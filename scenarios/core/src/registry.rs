@@ -7,9 +7,9 @@ pub(crate) use preset::Preset;
 
 use crate::any_lock::hosted::Host;
 use crate::any_lock::{AnyLock, RecheckedLock, SimulatedLock};
-use crate::catalogue;
 use crate::deployment::Deployment;
 use crate::scenario::{KnownLocks, LEASE, LockSettings, RunBudget, Scenario};
+use crate::{catalogue, search};
 use locklab_protocols::contract::{Erased, Portable, Protocol};
 use locklab_protocols::family::{Description, Family, describe};
 use locklab_protocols::locks;
@@ -247,13 +247,15 @@ impl Registry {
                 preset: None,
                 deployment: Deployment::default(),
                 build: Arc::new(move |scenario| {
-                    let lock = erased(scenario);
-                    Box::new(SimulatedLock {
-                        simulator: simulator(&lock),
-                        lock,
-                        product,
-                        own_fields,
-                    })
+                    let mut lock = erased(scenario);
+                    let simulator =
+                        if lock.specification().is_some() && search::checks_steps(scenario) {
+                            lock = lock.checking_steps();
+                            Simulator::of_erased(&lock)
+                        } else {
+                            simulator(&lock)
+                        };
+                    Box::new(SimulatedLock { simulator, lock, product, own_fields })
                 }),
             });
         }

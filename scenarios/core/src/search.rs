@@ -50,12 +50,16 @@ use explorer::Explorer;
 use locklab_protocols::contract::Guarantee;
 use locklab_protocols::id::NodeId;
 use locklab_protocols::spec::Verdict;
+use locklab_protocols::stable_hash::StableHasher;
 use locklab_protocols::time::Time;
 use locklab_sim::RunOutcome;
 use locklab_sim::explore::Visits;
 use order::{BLOCK, next_block, runs_to_make, turn};
 use rayon::prelude::*;
 use std::sync::atomic::{AtomicU64, Ordering};
+
+/// One drawn scenario in this many [checks steps](checks_steps).
+const STEP_CHECK_EVERY: u64 = 16;
 
 /// A violated promise.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -238,6 +242,12 @@ pub(crate) fn is_drawn(scenario: &Scenario) -> bool {
     let kind = scenario.name.trim_end_matches(|it: char| it.is_ascii_digit() || it == '-');
     kind != scenario.name
         && ["random", "directed", "continued", "partitions", "mutated"].contains(&kind)
+}
+
+/// Returns true if a scenario checks the servers' steps against their specification, which makes a
+/// run several times slower. Its name decides, so that shrinking and replay check them too.
+pub(crate) fn checks_steps(scenario: &Scenario) -> bool {
+    is_drawn(scenario) && StableHasher::hash_of(&scenario.name).is_multiple_of(STEP_CHECK_EVERY)
 }
 
 impl SearchedRun {

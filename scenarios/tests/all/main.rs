@@ -15,6 +15,7 @@ mod interrupted_syncs;
 mod lock_settings;
 mod own_lock;
 mod progress_promises;
+mod refinement;
 mod scenario_bounds;
 mod scenario_files;
 mod service_settings;

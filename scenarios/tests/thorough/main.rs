@@ -22,7 +22,6 @@ mod products;
 mod properties;
 mod raft_random;
 mod recorded_run;
-mod refinement;
 mod schedule;
 mod search;
 mod shrink;

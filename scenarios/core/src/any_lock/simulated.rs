@@ -4,7 +4,7 @@ use super::AnyLock;
 use crate::determinism;
 use crate::promise::promised;
 use crate::scenario::{LEASE, Scenario, SettingsTable};
-use locklab_protocols::contract::{Erased, Promise, Protocol, Semantics};
+use locklab_protocols::contract::{Erased, Guarantee, Promise, Protocol, Semantics};
 use locklab_protocols::profiles::Product;
 use locklab_protocols::text::parse_duration;
 use locklab_protocols::time::Time;
@@ -41,6 +41,10 @@ impl AnyLock for SimulatedLock {
             if let Some(lease) = lease {
                 promise.fit_to(lease, fields.values().filter_map(time).sum());
             }
+        }
+        // A lock on one server promises no agreement, but must follow its specification.
+        if self.lock.rule_coverage().is_some() && self.servers() == 1 && !promises.is_empty() {
+            promises.push(Promise::of(Guarantee::Agreement, []));
         }
         promises
     }
