@@ -61,12 +61,13 @@ pub(super) fn check(lock: &dyn AnyLock, scenario: &Scenario) -> Result<(), Strin
         && let Some(lease) = granted_lease(lock)
     {
         let wanted = scenario.lock.lease_or_default();
-        if lease != wanted {
+        // A lock may grant less than its configured lease, to keep a margin. That gets a warning.
+        if lease > wanted || lease <= wanted / 2 {
             return Err(format!(
                 "the lock has a lease of {lease:?}, and not of {wanted:?}; {REMEDY}"
             ));
         }
-        unchecked.retain(|key| *key != LEASE);
+        unchecked.retain(|key| *key != LEASE || lease != wanted);
     }
     unchecked.extend(scenario.lock.keys_for_some().filter(|it| it.0 == lock.name()).map(|it| it.1));
     unchecked.extend(scenario.locks_of_nodes().flat_map(|(_, own)| own.keys_for_all()));
