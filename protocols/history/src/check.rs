@@ -1,7 +1,10 @@
 //! Checks a recorded history for linearizability, mutual exclusion and token order.
 
+use crate::details::returned;
+use crate::holds::Holds;
 use crate::model::LockModel;
 use crate::recorded::RecordedHistory;
+use crate::skew::reconsider;
 use locklab_core::contract::{Guarantee, Sharing};
 use locklab_core::spec::linearizable::{
     Budget, History, HistoryVerdict, LockAction, LockSemantics, MutexSemantics, OperationOutcome,
@@ -35,11 +38,47 @@ impl HistoryReport {
     pub fn is_held(&self) -> bool {
         self.verdicts.iter().all(|(_, verdict)| *verdict == Verdict::Held)
     }
+
+    /// Drops what only explains a violation of linearizability, if that is no longer certain.
+    fn without_stale_evidence(mut self) -> Self {
+        if !self.verdicts[0].1.is_broken() {
+            self.failing_prefix = None;
+            self.alternative = None;
+        }
+        self
+    }
 }
 
 impl RecordedHistory {
     /// Checks the history against a lock model, or against the one that its operations suggest.
     pub fn check(&self, semantics: Option<LockSemantics>, budget: Budget) -> HistoryReport {
+        let mut report = self.check_as_named(semantics, budget);
+        if !report.is_broken() {
+            return report;
+        }
+        let suspects = self.labels.suspects(self.rows(), &self.details);
+        let Some(first) = suspects.first() else { return report };
+        let split = self.split_by(&suspects).check_as_named(semantics, budget);
+        for (guarantee, verdict) in &mut report.verdicts {
+            let Verdict::Broken { reason, .. } = verdict else { continue };
+            match split.verdicts.iter().find(|(other, it)| other == guarantee && it.is_broken()) {
+                Some((_, Verdict::Broken { reason: certain, .. })) => reason.clone_from(certain),
+                _ => {
+                    let reason = format!(
+                        "violated only if `{}` is no part of the lock's name; if it is, pass \
+                         `--column lock={first}` (once for each part), and otherwise `--column \
+                         ignore={first}`",
+                        suspects.join("` or `")
+                    );
+                    *verdict = Verdict::Unknown { reason };
+                }
+            }
+        }
+        report.without_stale_evidence()
+    }
+
+    /// Checks the history with the locks that were read.
+    fn check_as_named(&self, semantics: Option<LockSemantics>, budget: Budget) -> HistoryReport {
         let mut history = self.for_checker();
         history.semaphore &= semantics.is_none();
         let model = semantics.map_or_else(|| LockModel::infer(&history), LockModel::chosen);
@@ -62,17 +101,79 @@ impl RecordedHistory {
             }
         };
         let mut verdicts = vec![(Guarantee::Linearizable, linearizable)];
-        verdicts.extend(monitor(
-            &self.ranked,
-            model.semantics,
-            history.has_exclusive_owners(model.semantics),
-        ));
+        let has_owners = history.has_exclusive_owners(model.semantics);
+        let has_expiry = || self.rows().iter().any(|it| it.action == LockAction::LeaseEnded);
+        // The monitor assumes one clock, and that a holder works until it calls release.
+        let needs_holds = self.terms.is_leased || self.skew.is_some() || has_owners && has_expiry();
+        verdicts.extend(monitor(&self.for_monitors(), model.semantics, has_owners && !needs_holds));
         for (_, verdict) in &mut verdicts {
             if let Verdict::Broken { reason, .. } | Verdict::Unknown { reason } = verdict {
                 *reason = self.translate(reason);
             }
         }
-        HistoryReport { model, verdicts, failing_prefix, alternative }
+        if needs_holds {
+            self.apply_timing(&mut verdicts, model.semantics, history.semaphore);
+        }
+        HistoryReport { model, verdicts, failing_prefix, alternative }.without_stale_evidence()
+    }
+
+    /// Adds mutual exclusion to the verdicts, and corrects the others for leases and skew.
+    fn apply_timing(
+        &self,
+        verdicts: &mut Vec<(Guarantee, Verdict)>,
+        semantics: LockSemantics,
+        may_be_semaphore: bool,
+    ) {
+        let watched = semantics.for_monitors();
+        let (sharing, nests) = match semantics {
+            LockSemantics::Semaphore { permits } => (Sharing::Permits(permits), true),
+            _ => (watched.sharing, watched.reentrant),
+        };
+        for (guarantee, verdict) in verdicts.iter_mut().filter(|_| self.skew() > 0) {
+            reconsider(verdict, || match guarantee {
+                Guarantee::TokenOrder => self.certain_stale_token(),
+                _ => self
+                    .certain_early_grant(sharing)
+                    .or_else(|| watched.fenced.then(|| self.certain_stale_token())?),
+            });
+        }
+        let holds = Holds::find(self.rows(), &self.details, nests);
+        let exclusion = self.exclusion(&holds, sharing);
+        let linearizable = &mut verdicts[0].1;
+        let is_excluded = exclusion.as_ref().is_none_or(|it| *it == Verdict::Held);
+        match self.expiries.renewal_after_release {
+            Some((renewal, release)) if !linearizable.is_broken() => {
+                *linearizable = self.renewal_after_release(renewal, release);
+            }
+            _ if *linearizable == Verdict::Held && self.expiries.has_guess && !is_excluded => {
+                let reason = "it depends on when a lease expired; pass `--lease`".to_owned();
+                *linearizable = Verdict::Unknown { reason };
+            }
+            _ => {}
+        }
+        verdicts.splice(1..1, exclusion.map(|it| (Guarantee::MutualExclusion, it)));
+        let doubt = match semantics {
+            LockSemantics::Unowned if holds.has_foreign_release => {
+                "leases and skew need a model in which only the holder releases"
+            }
+            _ if may_be_semaphore => "the history may belong to a semaphore; choose with `--as`",
+            _ => return,
+        };
+        for (_, verdict) in verdicts.iter_mut().filter(|(_, verdict)| verdict.is_broken()) {
+            *verdict = Verdict::Unknown { reason: doubt.to_owned() };
+        }
+    }
+
+    fn renewal_after_release(&self, renewal: usize, release: usize) -> Verdict {
+        let [renewed, released] = [renewal, release].map(|index| returned(&self.rows()[index]));
+        let reason = format!(
+            "{}'s renewal of {} succeeded at {} although it had released it at {}",
+            self.client_of(renewal),
+            self.lock_of(renewal),
+            self.moment_of(renewal, renewed),
+            self.moment_of(release, released),
+        );
+        Verdict::broken(self.rank_time(renewed), reason)
     }
 }
 

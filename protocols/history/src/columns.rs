@@ -17,15 +17,22 @@ pub(crate) enum Field {
     Life,
     Semaphore,
     Error,
+    /// The only time of an event.
+    Time,
+    Lease,
+    /// Free text that may describe an event. It counts only without an action.
+    Message,
+    /// The columns that the user wants ignored.
+    Ignore,
 }
 
-/// The fields without which a table is not a history.
+/// The fields without which a table is not a history of calls and returns.
 pub(crate) const REQUIRED: [Field; 5] =
     [Field::Client, Field::Action, Field::Called, Field::Returned, Field::Outcome];
 
 /// Each field with its names, the preferred one first, and its synonyms. A synonym counts only if
 /// no column has one of the names. It may come with [`FILLERS`], and in a time with a unit.
-const FIELDS: [(Field, &str, &str); 11] = [
+const FIELDS: [(Field, &str, &str); 15] = [
     (
         Field::Client,
         "client clientid process",
@@ -55,11 +62,26 @@ const FIELDS: [(Field, &str, &str); 11] = [
     (Field::Life, "life incarnation", ""),
     (Field::Semaphore, "semaphore", ""),
     (Field::Error, "error", "err errormessage exception"),
+    (
+        Field::Time,
+        "time timestamp ts",
+        "logged created eventtime eventtimestamp eventts occurred recorded asctime when",
+    ),
+    (
+        Field::Lease,
+        "lease ttl",
+        "lease ttl leasettl leasetimeout tolive most expire expires expiry expiration until \
+         lockeduntil validuntil leaseuntil leaseexpires leaseexpiry leaseexpiration",
+    ),
+    (Field::Message, "message msg", "log textpayload"),
+    (Field::Ignore, "ignore", ""),
 ];
 
 /// Words that do not change what a column means.
 const FILLERS: &str = "id name type";
 const TIME_FILLERS: &str = "at on t ts time timestamp date datetime utc unix epoch op";
+const TIME_WORDS: &str = "at t ts time timestamp date datetime epoch";
+const LEASE_FILLERS: &str = "lock duration length period time at in after for utc";
 
 impl Field {
     pub(crate) fn name(self) -> &'static str {
@@ -67,7 +89,7 @@ impl Field {
     }
 
     fn is_time(self) -> bool {
-        matches!(self, Self::Called | Self::Returned)
+        matches!(self, Self::Called | Self::Returned | Self::Time)
     }
 }
 
@@ -82,7 +104,7 @@ pub(crate) fn is_among(word: &str, list: &str) -> bool {
 }
 
 /// Splits `startTimeMs`, `start_time_ms` or `Start time (ms)` into lowercase words.
-fn words(name: &str) -> Vec<String> {
+pub(crate) fn words(name: &str) -> Vec<String> {
     let (mut spaced, mut previous) = (String::new(), ' ');
     for sign in name.chars() {
         if sign.is_uppercase() && previous.is_lowercase() {
@@ -94,7 +116,7 @@ fn words(name: &str) -> Vec<String> {
     spaced.split_whitespace().map(str::to_lowercase).collect()
 }
 
-fn unit(word: &str) -> Option<TimeUnit> {
+pub(crate) fn unit(word: &str) -> Option<TimeUnit> {
     Some(match word {
         "s" | "sec" | "secs" | "seconds" => TimeUnit::Seconds,
         "ms" | "msec" | "milli" | "millis" | "milliseconds" => TimeUnit::Millis,
@@ -115,8 +137,16 @@ fn meanings(column: &str) -> Vec<Field> {
         };
         let time = without(|word| is_among(word, TIME_FILLERS) || unit(word).is_some());
         let (whole, other) = (words.concat(), without(|word| is_among(word, FILLERS)));
+        let lease = without(|word| is_among(word, LEASE_FILLERS) || unit(word).is_some());
+        if time.is_empty() && words.iter().any(|word| is_among(word, TIME_WORDS)) {
+            meanings.push(Field::Time);
+        }
         let fields = FIELDS.iter().filter(|(field, names, synonyms)| {
-            let stem = if field.is_time() { &time } else { &other };
+            let stem = match field {
+                Field::Lease => &lease,
+                _ if field.is_time() => &time,
+                _ => &other,
+            };
             is_among(stem, synonyms) || is_among(&whole, synonyms) || is_among(&whole, names)
         });
         meanings.extend(fields.map(|(field, ..)| field));
@@ -148,6 +178,20 @@ impl FromStr for ColumnChoice {
 }
 
 impl ColumnChoice {
+    /// Returns the choices for a field.
+    pub(crate) fn of(choices: &[Self], field: Field) -> impl Iterator<Item = &Self> {
+        choices.iter().filter(move |choice| choice.field == field)
+    }
+
+    pub(crate) fn is_for(&self, name: &str) -> bool {
+        self.position(&[name.to_owned()]).is_some()
+    }
+
+    /// Returns true for the fields that may have several columns, in any format.
+    pub(crate) fn is_about_lock_name(&self) -> bool {
+        matches!(self.field, Field::Lock | Field::Ignore)
+    }
+
     /// Prefers a column that is spelled exactly like the choice.
     pub(crate) fn position(&self, names: &[String]) -> Option<usize> {
         let exact = names.iter().position(|name| *name == self.column);
@@ -163,7 +207,7 @@ impl ColumnChoice {
     /// Rejects two choices for one field.
     pub(crate) fn check_distinct(choices: &[Self]) -> Result<(), String> {
         let is_repeated = |(index, choice): &(usize, &Self)| {
-            choices[..*index].iter().any(|earlier| earlier.field == choice.field)
+            !choice.is_about_lock_name() && Self::of(&choices[..*index], choice.field).count() > 0
         };
         match choices.iter().enumerate().find(is_repeated) {
             Some((_, choice)) => Err(format!("`--column` sets `{}` twice", choice.field.name())),
@@ -183,6 +227,10 @@ pub(crate) struct Columns {
     pub(crate) names: Vec<String>,
     /// The columns that could be each field. Several are an error.
     candidates: [Vec<usize>; FIELDS.len()],
+    /// The columns that are not read.
+    pub(crate) unread: Vec<usize>,
+    /// True if the user chose the columns of the lock's name.
+    is_lock_chosen: bool,
 }
 
 impl Columns {
@@ -207,7 +255,43 @@ impl Columns {
                 candidates[field as usize].push(at);
             }
         }
-        Self { names, candidates }
+        let is_lock_chosen = is_chosen(Field::Lock);
+        let mut columns = Self { names, candidates, unread: Vec::new(), is_lock_chosen };
+        columns.drop_alternatives(is_chosen);
+        columns
+    }
+
+    /// Prefers a call and a return to one time, and an action to a message, unless the user chose.
+    fn drop_alternatives(&mut self, is_chosen: impl Fn(Field) -> bool) {
+        for (preferred, other) in [
+            (&[Field::Called, Field::Returned][..], Field::Time),
+            (&[Field::Action], Field::Message),
+        ] {
+            if is_chosen(other) {
+                preferred.iter().for_each(|field| self.candidates[*field as usize].clear());
+            } else if preferred.iter().any(|field| self.position(*field).is_some()) {
+                self.candidates[other as usize].clear();
+            }
+        }
+        if !self.has_events() {
+            self.candidates[Field::Message as usize].clear();
+        } else if self.position(Field::Action).or(self.position(Field::Message)).is_none() {
+            // `status` is then the only field that can name the event.
+            self.candidates.swap(Field::Action as usize, Field::Outcome as usize);
+        }
+        self.candidates[Field::Lease as usize].truncate(1);
+        self.candidates[Field::Ignore as usize].clear();
+        let used = self.candidates.concat();
+        self.unread = (0..self.names.len()).filter(|at| !used.contains(at)).collect();
+    }
+
+    /// Returns true if each row has one time, and not a call and a return.
+    pub(crate) fn has_events(&self) -> bool {
+        self.position(Field::Time).is_some()
+    }
+
+    pub(crate) fn positions(&self, field: Field) -> &[usize] {
+        &self.candidates[field as usize]
     }
 
     pub(crate) fn position(&self, field: Field) -> Option<usize> {
@@ -219,13 +303,22 @@ impl Columns {
     }
 
     pub(crate) fn missing(&self) -> Vec<&'static str> {
-        let missing = REQUIRED.into_iter().filter(|field| self.position(*field).is_none());
-        missing.map(Field::name).collect()
+        let required: &[Field] = match (self.has_events(), self.position(Field::Message)) {
+            (false, _) => &REQUIRED,
+            (true, None) => &[Field::Client, Field::Action],
+            (true, Some(_)) => &[Field::Client],
+        };
+        let missing = required.iter().filter(|field| self.position(**field).is_none());
+        missing.map(|field| field.name()).collect()
     }
 
     /// Explains how to supply a field that no column has.
     pub(crate) fn how_to_map(&self, field: &str) -> String {
-        format!("{}; name one with `--column {field}=COLUMN`", listed(&self.names))
+        let events = match field == Field::Called.name() {
+            true => ", or with `--column time=COLUMN` if each row has one time",
+            false => "",
+        };
+        format!("{}; name one with `--column {field}=COLUMN`{events}", listed(&self.names))
     }
 
     /// Returns the columns that are not used, or an error if two could be the same field.
@@ -234,6 +327,7 @@ impl Columns {
             // Logs often have several columns about an error, and the first will do.
             if let [one, other, ..] = candidates[..]
                 && *field != Field::Error
+                && !(*field == Field::Lock && self.is_lock_chosen)
             {
                 let (one, other, field) = (&self.names[one], &self.names[other], field.name());
                 return Err(format!(
@@ -242,8 +336,7 @@ impl Columns {
             }
         }
         let used = self.candidates.concat();
-        let unused = (0..self.names.len()).filter(|at| !used.contains(at));
-        let unused = unused.map(|at| &*self.names[at]).filter(|name| !name.is_empty());
+        let unused = self.unread.iter().map(|at| &*self.names[*at]).filter(|name| !name.is_empty());
         let is_used = |name: &str| used.iter().any(|at| normalized(&self.names[*at]) == name);
         let checked = unused.map(|name| match is_used(&normalized(name)) {
             true => Err(format!("`{name}` appears twice; rename or remove one")),
@@ -254,7 +347,8 @@ impl Columns {
 
     /// Returns the unit in the names of the time columns, as in `start_ms`.
     pub(crate) fn time_unit(&self) -> Result<Option<TimeUnit>, String> {
-        let [called, returned] = [Field::Called, Field::Returned].map(|field| self.name(field));
+        let first = if self.has_events() { Field::Time } else { Field::Called };
+        let [called, returned] = [first, Field::Returned].map(|field| self.name(field));
         match [called, returned].map(|name| words(name).iter().find_map(|word| unit(word))) {
             [Some(one), Some(other)] if one != other => Err(format!(
                 "`{called}` is in {one}, but `{returned}` is in {other}; convert both to one unit"

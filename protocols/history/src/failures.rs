@@ -7,8 +7,8 @@
 //! its critical section, whatever the outcome.
 
 use crate::columns::normalized;
+use crate::details::Detail;
 use locklab_core::spec::linearizable::{LockAction, OperationOutcome, SourceOperation};
-use std::collections::BTreeSet;
 
 /// What the errors of lock libraries contain if the caller does not hold the lock.
 const NOT_THE_HOLDER: &str = "notheld nothold nolongerheld notown notlockown nottheown nolongerown \
@@ -21,12 +21,15 @@ pub(crate) fn is_unrelated(error: &str) -> bool {
         && !NOT_THE_HOLDER.split_whitespace().any(|phrase| error.contains(phrase))
 }
 
-/// Returns the indices of the operations that the linearizability checker gets, in their order.
-pub(crate) fn evidence(operations: &[SourceOperation], unrelated: &BTreeSet<usize>) -> Vec<usize> {
+/// Returns those of the operations at `indices` that the linearizability checker gets, in order.
+pub(crate) fn evidence(
+    operations: &[SourceOperation],
+    details: &[Detail],
+    mut indices: Vec<usize>,
+) -> Vec<usize> {
     let is_failed_release = |it: &SourceOperation| {
         (it.action, it.outcome) == (LockAction::Release, OperationOutcome::Fail)
     };
-    let mut indices: Vec<usize> = (0..operations.len()).collect();
     if !operations.iter().any(is_failed_release) {
         return indices;
     }
@@ -39,7 +42,9 @@ pub(crate) fn evidence(operations: &[SourceOperation], unrelated: &BTreeSet<usiz
     for index in indices.into_iter().rev() {
         let operation = &operations[index];
         let caller = Some((operation.process, operation.lock));
-        if is_failed_release(operation) && (retrying == caller || unrelated.contains(&index)) {
+        if is_failed_release(operation)
+            && (retrying == caller || details[index].has_unrelated_error)
+        {
             continue;
         }
         kept.push(index);

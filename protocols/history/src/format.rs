@@ -1,9 +1,9 @@
 //! History formats, and their detection by content.
 
 use crate::columns::normalized;
-use crate::reading::Reading;
-use crate::{jepsen, json, table};
-use locklab_core::spec::linearizable::{JsonRecords, SourceError, SourceHistory, parse_porcupine};
+use crate::reading::{Layout, Reading};
+use crate::{jepsen, json, lines, table};
+use locklab_core::spec::linearizable::{JsonRecords, SourceError, SourceHistory};
 use std::fmt;
 
 /// The format of a history file.
@@ -18,6 +18,8 @@ pub enum Format {
     Edn,
     /// Porcupine's operations as JSON.
     Porcupine,
+    /// Lines of text, with a client, a timestamp and a message or with `key=value` pairs.
+    Log,
 }
 
 impl fmt::Display for Format {
@@ -27,6 +29,7 @@ impl fmt::Display for Format {
             Self::Csv => "CSV",
             Self::Edn => "Jepsen",
             Self::Porcupine => "Porcupine",
+            Self::Log => "text log",
         })
     }
 }
@@ -60,11 +63,14 @@ impl Syntax {
 
 impl Format {
     /// Recognises the format of a text. What is nothing else is taken for a table.
-    pub(crate) fn detect(text: &str) -> Self {
+    pub(crate) fn detect(text: &str, layout: &Layout) -> Self {
         match Syntax::of(text) {
             Syntax::Json => Self::of_json(text),
-            Syntax::Lines if !jepsen::is_text(text) => Self::Csv,
-            Syntax::Lines | Syntax::Edn => Self::Edn,
+            Syntax::Edn => Self::Edn,
+            Syntax::Lines if jepsen::is_text(text) => Self::Edn,
+            Syntax::Lines if table::has_header(text, &layout.columns) => Self::Csv,
+            Syntax::Lines if lines::has_events(text, &layout.events) => Self::Log,
+            Syntax::Lines => Self::Csv,
         }
     }
 
@@ -81,7 +87,7 @@ impl Format {
 
     /// Returns true if the records of this format have named fields that a user can choose from.
     pub(crate) fn has_columns(self) -> bool {
-        matches!(self, Self::Json | Self::Csv)
+        matches!(self, Self::Json | Self::Csv | Self::Log)
     }
 
     pub(crate) fn parse(
@@ -92,7 +98,8 @@ impl Format {
         match self {
             Self::Json => json::parse(text, reading),
             Self::Csv => table::parse(text, reading),
-            Self::Porcupine => parse_porcupine(text, &mut |time| reading.times.parse(time)),
+            Self::Porcupine => json::parse_porcupine(text, reading),
+            Self::Log => lines::parse(text, reading),
             Self::Edn => match Syntax::of(text) {
                 Syntax::Json => jepsen::parse_json(text, reading),
                 Syntax::Lines if jepsen::is_text(text) => jepsen::parse_text(text, reading),

@@ -3,7 +3,7 @@
 use crate::columns::{ColumnChoice, Columns};
 use crate::reading::Reading;
 use crate::rows::Rows;
-use locklab_core::spec::linearizable::{JsonFields, JsonRecords, SourceError, SourceHistory};
+use locklab_core::spec::linearizable::{self, JsonFields, JsonRecords, SourceError, SourceHistory};
 use serde_json::{Deserializer, Value};
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ pub(crate) fn parse(text: &str, reading: &mut Reading<'_>) -> Result<SourceHisto
         let (line, mut fields) = record?;
         if fields.iter().any(|(_, value)| value.is_object()) {
             let names = fields.iter().map(|(name, _)| name.clone()).collect();
-            let choices = reading.choices;
+            let choices = &reading.layout.columns;
             if !*is_flat.entry(names).or_insert_with_key(|names| suffices(names, choices)) {
                 fields = flattened(fields);
             }
@@ -26,9 +26,38 @@ pub(crate) fn parse(text: &str, reading: &mut Reading<'_>) -> Result<SourceHisto
     rows.finish(reading)
 }
 
-/// Returns true if these keys have all required and chosen fields.
+/// Reads Porcupine's operations, with the fields that its reader ignores.
+pub(crate) fn parse_porcupine(
+    text: &str,
+    reading: &mut Reading<'_>,
+) -> Result<SourceHistory, SourceError> {
+    let source = linearizable::parse_porcupine(text, &mut |time| reading.times.parse(time))?;
+    let is_ignored = |name: &str| {
+        let mut ignored = source.ignored_fields.iter();
+        ignored.any(|it| name.get(..it.len()).is_some_and(|start| start.eq_ignore_ascii_case(it)))
+    };
+    let mut records = JsonRecords::new(text).take_while(|_| !source.ignored_fields.is_empty());
+    for operation in &source.operations {
+        let fields = records.next().transpose()?.map(|it| flattened(it.1)).unwrap_or_default();
+        let fields = fields.into_iter().filter(|(name, _)| is_ignored(name));
+        let fields = Vec::from_iter(fields.map(|(name, value)| (name, text_of(value))));
+        reading.push_unread(&fields, !source.locks[&operation.lock].is_empty());
+    }
+    reading.name_locks(source)
+}
+
+/// Returns the fields of a cell that is a JSON object, named by their paths.
+pub(crate) fn nested_fields(name: &str, cell: &str) -> Option<Vec<(String, String)>> {
+    let object = cell.starts_with('{').then(|| serde_json::from_str(cell).ok())??;
+    let fields = flattened(vec![(name.to_owned(), object)]).into_iter();
+    Some(fields.map(|(name, value)| (name, text_of(value))).collect())
+}
+
+/// Returns true if these keys have all chosen fields, and all those of a call and its return.
 fn suffices(names: &[String], choices: &[ColumnChoice]) -> bool {
-    Columns::new(names.to_vec(), choices).missing().is_empty()
+    let columns = Columns::new(names.to_vec(), choices);
+    columns.missing().is_empty()
+        && !columns.has_events()
         && choices.iter().all(|choice| choice.position(names).is_some())
 }
 

@@ -16,23 +16,38 @@
 
 mod check;
 mod columns;
+mod details;
+mod exclusion;
+mod expiry;
+mod export;
 mod failures;
 mod format;
+mod holds;
 mod jepsen;
 mod json;
+mod labels;
+mod lease;
+mod lines;
+mod messages;
 mod model;
+mod overlap;
 mod reading;
 mod recorded;
+mod row;
 mod rows;
+mod skew;
 mod table;
 mod time;
 mod translate;
+mod words;
 
 pub use check::HistoryReport;
 #[doc(hidden)]
 pub use columns::ColumnChoice;
 pub use format::Format;
 pub use locklab_core::spec::linearizable::SourceError;
+#[doc(hidden)]
+pub use messages::EventPattern;
 pub use model::LockModel;
 #[doc(hidden)]
 pub use reading::Layout;

@@ -1,10 +1,13 @@
 //! Parses a file, in each way that its dates allow.
 
-use crate::columns::ColumnChoice;
+use crate::columns::{ColumnChoice, Field};
+use crate::details::Detail;
 use crate::format::Format;
+use crate::labels::Labels;
+use crate::messages::EventPattern;
 use crate::time::{DateOrder, TimeReader, TimeUnit};
 use locklab_core::spec::linearizable::{SourceError, SourceEvent, SourceHistory};
-use std::collections::BTreeSet;
+use std::time::Duration;
 
 /// What the user knows about a file, besides the [`ReadOptions`](crate::ReadOptions).
 #[doc(hidden)]
@@ -15,14 +18,60 @@ pub struct Layout {
     pub columns: Vec<ColumnChoice>,
     /// The order of the numbers in a date such as `01/05/2026`.
     pub date_order: Option<DateOrder>,
+    /// The user's descriptions of events.
+    pub events: Vec<EventPattern>,
+    /// The lease of the grants for which the file states none.
+    pub lease: Option<Duration>,
+    /// The largest difference between the clocks of two clients.
+    pub skew: Option<Duration>,
 }
 
 /// One pass over a file.
 pub(crate) struct Reading<'a> {
-    pub(crate) choices: &'a [ColumnChoice],
+    pub(crate) layout: &'a Layout,
     pub(crate) times: TimeReader,
-    /// The indices of the failed operations whose error is not about who holds the lock.
-    pub(crate) unrelated_failures: BTreeSet<usize>,
+    /// One for each operation.
+    pub(crate) details: Vec<Detail>,
+    pub(crate) labels: Labels,
+    /// The number of rows that are not operations.
+    pub(crate) skipped_rows: usize,
+}
+
+impl Reading<'_> {
+    /// Adds the detail of the next operation, in a format whose reader knows no other fields.
+    pub(crate) fn push_unread(
+        &mut self,
+        fields: &[(String, String)],
+        has_lock: bool,
+    ) -> &mut Detail {
+        let choices = &self.layout.columns;
+        let label =
+            |(name, value): &(String, String)| self.labels.label((name, value), has_lock, choices);
+        let labels = fields.iter().filter_map(label).collect();
+        let index = self.details.len();
+        self.details.push(Detail { labels, ..Detail::default() });
+        &mut self.details[index]
+    }
+
+    /// Adds the fields that the user chose to the names of the locks, in those formats.
+    pub(crate) fn name_locks(
+        &self,
+        mut source: SourceHistory,
+    ) -> Result<SourceHistory, SourceError> {
+        let names = self.labels.names();
+        let position = |choice: &ColumnChoice| {
+            let not_found = || SourceError { line: 1, message: choice.not_found(&names) };
+            choice.position(&names).ok_or_else(not_found)
+        };
+        ColumnChoice::of(&self.layout.columns, Field::Ignore)
+            .try_for_each(|it| position(it).map(drop))?;
+        for choice in ColumnChoice::of(&self.layout.columns, Field::Lock) {
+            let name = &names[position(choice)?];
+            self.labels.split(name, &mut source, &self.details);
+            source.ignored_fields.remove(name.strip_prefix("value.").unwrap_or(name));
+        }
+        Ok(source)
+    }
 }
 
 /// The result of one pass.
@@ -40,12 +89,17 @@ impl<'a> Parsed<'a> {
     ) -> Result<Self, SourceError> {
         let invalid = |message| SourceError { line: 1, message };
         ColumnChoice::check_distinct(&layout.columns).map_err(invalid)?;
-        if !layout.columns.is_empty() && !format.has_columns() {
-            return Err(invalid(format!("`--column` does not apply to a {format} history")));
+        if !format.has_columns() && !layout.columns.iter().all(ColumnChoice::is_about_lock_name) {
+            let problem = "except for `lock` and `ignore`, `--column` does not apply";
+            return Err(invalid(format!("{problem} to a {format} history")));
+        }
+        if !format.has_columns() && !layout.events.is_empty() {
+            return Err(invalid(format!("`--event` does not apply to a {format} history")));
         }
         let pass = |times| {
-            let unrelated_failures = BTreeSet::new();
-            let mut reading = Reading { choices: &layout.columns, times, unrelated_failures };
+            let labels = Labels::default();
+            let mut reading =
+                Reading { layout, times, details: Vec::new(), labels, skipped_rows: 0 };
             (format.parse(text, &mut reading).and_then(with_ordered_calls), reading)
         };
         let order = layout.date_order.unwrap_or_default();

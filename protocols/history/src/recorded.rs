@@ -1,19 +1,21 @@
 //! A history that was read from a file.
 
 use crate::columns::normalized;
+use crate::details::{self, Detail, Kind};
+use crate::expiry::{Expiries, Terms};
 use crate::format::Format;
-use crate::reading::{Layout, Parsed, events};
+use crate::labels::Labels;
+use crate::reading::{Layout, Parsed, Reading, events};
 use crate::time::{Clock, TimeUnit};
-use crate::{failures, json};
-use locklab_core::contract::Mode;
+use crate::{failures, json, lease};
 use locklab_core::id::{ClientId, LockId};
 use locklab_core::spec::linearizable::{
-    History, LockAction, LockOperation, OperationOutcome, SourceError, SourceHistory,
+    History, LockAction, OperationOutcome, SourceError, SourceHistory, SourceOperation,
 };
 use locklab_core::time::Time;
-use serde_json::Value;
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 /// The checkers run on ranks: the nth distinct timestamp becomes n milliseconds. Only the order
 /// affects a verdict, and messages print milliseconds, so each time in a message identifies one
@@ -32,7 +34,15 @@ pub struct ReadOptions {
 /// A history that was read from a file.
 #[derive(Debug)]
 pub struct RecordedHistory {
+    /// The rows of the file, and after them the expiries that their leases imply.
     pub(crate) source: SourceHistory,
+    /// One for each row.
+    pub(crate) details: Vec<Detail>,
+    pub(crate) labels: Labels,
+    pub(crate) terms: Terms,
+    /// The bound on the skew, on the scale of the times.
+    pub(crate) skew: Option<i128>,
+    pub(crate) expiries: Expiries,
     pub(crate) format: Format,
     pub(crate) clock: Clock,
     /// The distinct timestamps in ascending order. The index of one is its rank.
@@ -63,29 +73,118 @@ impl RecordedHistory {
         let text = with_plain_lines(text);
         let list = json::unwrapped(&text);
         let text = list.as_ref().map_or(&*text, |(_, list)| list);
-        let format = options.format.unwrap_or_else(|| Format::detect(text));
+        let format = options.format.unwrap_or_else(|| Format::detect(text, layout));
         let Parsed { mut source, reading } = Parsed::new(text, format, options.time_unit, layout)?;
         source.notes.extend(list.map(|(key, _)| format!("read only the list in `{key}`")));
-        let mut times: Vec<i128> = events(&source).map(|event| event.time).collect();
-        times.sort();
-        times.dedup();
-        let clock = Clock::detect(&reading.times, span(&source), options.time_unit);
-        check_times(&source, &times, clock, options.time_unit)?;
-        source.end_abandoned_operations();
-        renumber(&mut source);
+        let Reading { times: reader, mut details, labels, .. } = reading;
+        let clock = Clock::detect(&reader, span(&source.operations), options.time_unit);
+        check_times(&source, clock, options.time_unit)?;
         if options.time_unit.is_some() && !clock.is_numeric() {
             source.notes.push("the time unit has no effect: there are no numeric times".to_owned());
         }
-        let rank = |time| times.partition_point(|earlier| *earlier < time) as u64;
-        let ranked = source.to_history(|time| rank(time) * NANOS_PER_RANK);
-        let evidence = failures::evidence(&source.operations, &reading.unrelated_failures);
-        Ok(Self { source, format, clock, times, ranked, evidence })
+        details::put_oldest_first(&mut source.operations, &mut details);
+        if details::settle_requests(&mut source.operations, &mut details) {
+            let note = "`acquire` was read as a request, because other events report the grants";
+            source.notes.push(note.to_owned());
+        }
+        let default = on_scale(layout.lease, "--lease", clock, &source)?;
+        let skew = on_scale(layout.skew, "--skew", clock, &source)?;
+        source.notes.extend(lease::resolve(&source.operations, &mut details, clock, default));
+        let shows_lease =
+            |it: &Detail| it.is_event || it.lease.is_some() || it.kind != Kind::Operation;
+        let is_leased = details.iter().any(shows_lease);
+        let terms = Terms { is_leased, default, second: clock.length(1_000_000_000) };
+        let history = Self {
+            source,
+            details,
+            labels,
+            terms,
+            skew,
+            format,
+            clock,
+            expiries: Expiries::default(),
+            times: Vec::new(),
+            ranked: History::default(),
+            evidence: Vec::new(),
+        };
+        Ok(history.prepared())
     }
 
-    /// Returns the history without the failed releases that show nothing about the lock.
+    /// Derives the checkers' input from the rows.
+    fn prepared(mut self) -> Self {
+        let source = &mut self.source;
+        source.end_abandoned_operations();
+        renumber(source);
+        if self.terms.is_leased || self.skew.is_some() {
+            self.expiries = Expiries::find(&source.operations, &self.details, self.terms);
+        }
+        source.operations.append(&mut self.expiries.added);
+        self.times = distinct_times(source);
+        self.ranked = self.source.to_history(|time| self.rank_time(time).0);
+        for index in &self.expiries.first_renewals {
+            self.ranked.operations[*index].action = LockAction::Acquire;
+        }
+        let withheld = BTreeSet::from_iter(&self.expiries.withheld);
+        let shown = self.operations().filter(|index| !withheld.contains(index)).collect();
+        self.evidence = failures::evidence(&self.source.operations, &self.details, shown);
+        self
+    }
+
+    /// Returns the history in which these fields are a part of each lock's name.
+    pub(crate) fn split_by(&self, fields: &[&str]) -> Self {
+        let mut source = self.source.clone();
+        source.operations.truncate(self.details.len());
+        for field in fields {
+            self.labels.split(field, &mut source, &self.details);
+        }
+        let history = Self {
+            source,
+            details: self.details.clone(),
+            labels: Labels::default(),
+            expiries: Expiries::default(),
+            times: Vec::new(),
+            ranked: History::default(),
+            evidence: Vec::new(),
+            ..*self
+        };
+        history.prepared()
+    }
+
+    /// Returns the rows of the file.
+    pub(crate) fn rows(&self) -> &[SourceOperation] {
+        &self.source.operations[..self.details.len()]
+    }
+
+    pub(crate) fn skew(&self) -> i128 {
+        self.skew.unwrap_or(0)
+    }
+
+    pub(crate) fn rank_time(&self, time: i128) -> Time {
+        Time(self.times.partition_point(|earlier| *earlier < time) as u64 * NANOS_PER_RANK)
+    }
+
+    /// Returns the indices of the acquires, releases and expiries.
+    fn operations(&self) -> impl Iterator<Item = usize> {
+        (0..self.ranked.operations.len()).filter(|index| {
+            let kind = self.details.get(*index).map(|detail| detail.kind);
+            !matches!(kind, Some(Kind::Renewal | Kind::Remark))
+                || self.ranked.operations[*index].action != Kind::NO_ACTION
+        })
+    }
+
+    fn history_of(&self, indices: impl Iterator<Item = usize>) -> History {
+        let operations = indices.map(|index| self.ranked.operations[index]).collect();
+        History { operations, semaphore: self.ranked.semaphore }
+    }
+
+    /// Returns the history without the releases that show nothing about the lock.
     pub(crate) fn for_checker(&self) -> History {
-        let operations = self.evidence.iter().map(|index| self.ranked.operations[*index]);
-        History { operations: operations.collect(), semaphore: self.ranked.semaphore }
+        self.history_of(self.evidence.iter().copied())
+    }
+
+    /// Returns the history as the clients saw it.
+    pub(crate) fn for_monitors(&self) -> History {
+        self.history_of(self.operations().take_while(|index| *index < self.details.len()))
     }
 
     /// Returns the format that was read.
@@ -95,12 +194,12 @@ impl RecordedHistory {
 
     /// Returns the numbers of operations, clients and locks.
     pub fn counts(&self) -> (usize, usize, usize) {
-        (self.source.operations.len(), self.source.clients.len(), self.source.locks.len())
+        (self.details.len(), self.source.clients.len(), self.source.locks.len())
     }
 
     /// Describes how the times were interpreted.
     pub fn describe_times(&self) -> String {
-        self.clock.describe(span(&self.source))
+        self.clock.describe(span(self.rows()))
     }
 
     /// Returns what the reader ignored or assumed.
@@ -121,67 +220,27 @@ impl RecordedHistory {
         notes.chain(ignored).chain(lookalikes.into_iter().flatten()).collect()
     }
 
-    /// Returns the history for a timeline. Its clients and locks are those that
-    /// [`with_own_names`](Self::with_own_names) translates.
-    pub fn timeline(&self) -> History {
-        retimed(&self.ranked, &self.timeline_nanos())
-    }
-
-    /// Converts the time of a verdict to the scale of [`timeline`](Self::timeline).
-    pub fn timeline_time(&self, at: Time) -> Time {
-        Time(self.timeline_nanos().get(rank_of(at.0)).copied().unwrap_or_default())
-    }
-
-    /// Dates count from the first event. Times without a unit become one millisecond per event.
-    fn timeline_nanos(&self) -> Vec<u64> {
-        let first = self.times.first().and_then(|time| self.clock.to_nanos(*time));
-        let origin = first.filter(|_| self.clock.is_date()).unwrap_or_default();
-        let nanos = self.times.iter().zip(0..).map(|(time, rank)| {
-            self.clock.to_nanos(*time).map_or(rank * i128::from(NANOS_PER_RANK), |it| it - origin)
-        });
-        strictly_increasing(nanos)
-    }
-
-    /// Returns the first `events` calls and returns as JSON lines, with times in nanoseconds.
-    pub fn prefix_as_json_lines(&self, events: usize) -> String {
-        let nanos = |time: &i128| self.clock.to_nanos(*time).unwrap_or(Clock::ticks(*time));
-        let nanos = strictly_increasing(self.times.iter().map(nanos));
-        let prefix = retimed(&self.for_checker().first_events(events), &nanos);
-        prefix.operations.iter().map(|operation| self.json_line(operation)).collect()
-    }
-
-    fn json_line(&self, operation: &LockOperation) -> String {
-        let LockOperation { process, lock, action, called, returned, outcome } = *operation;
-        let name = |name: &str| match name.parse::<u64>() {
-            _ if name.is_empty() => Value::from(lock.0),
-            Ok(number) if number.to_string() == name => Value::from(number),
-            _ => Value::from(name),
+    /// Describes the lease and the skew, if the log has a lease or a skew was given.
+    #[doc(hidden)]
+    pub fn describe_timing(&self) -> Option<String> {
+        let show = |length| {
+            self.clock.show_length(length).unwrap_or_else(|| Clock::ticks(length).to_string())
         };
-        let action_name = match action {
-            LockAction::Acquire | LockAction::AcquireIn(_) => "acquire",
-            LockAction::Release => "release",
-            LockAction::LeaseEnded => "lease-ended",
+        let stated = self.details.iter().filter_map(|detail| detail.lease?.length());
+        let lengths = BTreeSet::from_iter(stated.chain(self.terms.default));
+        let lease = match (lengths.first(), lengths.last()) {
+            (Some(min), Some(max)) if min == max => format!("lease of {}", show(*min)),
+            (Some(min), Some(max)) => format!("leases of {} to {}", show(*min), show(*max)),
+            _ if self.terms.is_leased => "lease unknown (set it with --lease)".to_owned(),
+            _ => "no lease".to_owned(),
         };
-        let (outcome, token) = match outcome {
-            OperationOutcome::Ok(token) => ("ok", token),
-            OperationOutcome::Fail => ("fail", None),
-            OperationOutcome::Unknown => ("unknown", None),
-        };
-        let mode = Some(action.mode()).filter(|mode| *mode != Mode::Exclusive);
-        let fields = [
-            ("client", Some(name(&self.source.clients[&process.client]))),
-            ("life", Some(process.incarnation.0.into())),
-            ("lock", Some(name(&self.source.locks[&lock]))),
-            ("action", Some(action_name.into())),
-            ("mode", mode.map(|mode| serde_json::json!(mode))),
-            ("called", Some(called.into())),
-            ("returned", returned.map(Value::from)),
-            ("outcome", Some(outcome.into())),
-            ("token", token.map(|token| token.0.into())),
-            ("semaphore", self.source.semaphore.then_some(true.into())),
-        ];
-        let fields = fields.into_iter().filter_map(|(key, it)| Some(format!("\"{key}\":{}", it?)));
-        format!("{{{}}}\n", fields.collect::<Vec<_>>().join(","))
+        match self.skew {
+            Some(skew) => Some(format!("{lease}; clocks differ by at most {}", show(skew))),
+            None => self
+                .terms
+                .is_leased
+                .then(|| format!("{lease}; one clock (bound the skew with --skew)")),
+        }
     }
 }
 
@@ -200,25 +259,6 @@ pub(crate) fn rank_of(time: u64) -> usize {
     (time / NANOS_PER_RANK) as usize
 }
 
-fn retimed(ranked: &History, nanos: &[u64]) -> History {
-    let mut history = ranked.clone();
-    for operation in &mut history.operations {
-        operation.called = nanos[rank_of(operation.called)];
-        operation.returned = operation.returned.map(|time| nanos[rank_of(time)]);
-    }
-    history
-}
-
-/// Shifts ascending times to start at zero or later, and separates those that are equal.
-fn strictly_increasing(nanos: impl Iterator<Item = i128>) -> Vec<u64> {
-    let (mut shift, mut previous) = (None, -1);
-    let times = nanos.map(|time| {
-        previous = (time - *shift.get_or_insert(time.min(0))).max(previous + 1);
-        u64::try_from(previous).unwrap_or(u64::MAX)
-    });
-    times.collect()
-}
-
 /// Normalises line endings. Drops the byte order marks that concatenation leaves in a text, and a
 /// Markdown fence around it.
 fn with_plain_lines(text: &str) -> Cow<'_, str> {
@@ -232,8 +272,8 @@ fn with_plain_lines(text: &str) -> Cow<'_, str> {
 
 /// Returns the first and the last timestamp. The return of an unknown outcome is left out, because
 /// it is often a stand-in for the end of time.
-fn span(source: &SourceHistory) -> (i128, i128) {
-    let events = source.operations.iter().flat_map(|operation| {
+fn span(operations: &[SourceOperation]) -> (i128, i128) {
+    let events = operations.iter().flat_map(|operation| {
         let end = operation.end.filter(|_| operation.outcome != OperationOutcome::Unknown);
         [operation.call].into_iter().chain(end)
     });
@@ -241,10 +281,37 @@ fn span(source: &SourceHistory) -> (i128, i128) {
     times.reduce(|(first, last), (time, _)| (first.min(time), last.max(time))).unwrap_or_default()
 }
 
+fn distinct_times(source: &SourceHistory) -> Vec<i128> {
+    let mut times: Vec<i128> = events(source).map(|event| event.time).collect();
+    times.sort();
+    times.dedup();
+    times
+}
+
+/// Converts the duration of an option to the scale of the file's times.
+fn on_scale(
+    duration: Option<Duration>,
+    option: &str,
+    clock: Clock,
+    source: &SourceHistory,
+) -> Result<Option<i128>, SourceError> {
+    let Some(duration) = duration else { return Ok(None) };
+    if let Some(event) = events(source).find(|event| !event.timed) {
+        let message = format!("`{option}` needs a time for every event, and this one has none");
+        return Err(SourceError { line: event.line, message });
+    }
+    let message =
+        format!("`{option}` needs the unit of the times; pass `--time-unit s`, `ms`, `us` or `ns`");
+    let line = events(source).next().map(|event| event.line);
+    match (clock.length(lease::nanos(duration)), line) {
+        (None, Some(line)) => Err(SourceError { line, message }),
+        (length, _) => Ok(length),
+    }
+}
+
 /// Rejects times whose order is not that of the events.
 fn check_times(
     source: &SourceHistory,
-    times: &[i128],
     clock: Clock,
     unit: Option<TimeUnit>,
 ) -> Result<(), SourceError> {
@@ -255,11 +322,11 @@ fn check_times(
         let message = format!("the times have no date; join the column `{name}` with each of them");
         return Err(SourceError { line: 1, message });
     }
-    let message = match Clock::mixed_units(times).filter(|_| unit.is_none()) {
+    let message = match Clock::mixed_units(&distinct_times(source)).filter(|_| unit.is_none()) {
         Some((coarse, fine)) => Some(format!(
             "this time is in {fine} since 1970, but others are in {coarse}; convert all to one unit"
         )),
-        None => clock.check_span(span(source)).err().map(str::to_owned),
+        None => clock.check_span(span(&source.operations)).err().map(str::to_owned),
     };
     let line = || events(source).max_by_key(|event| event.time).map_or(1, |event| event.line);
     message.map_or(Ok(()), |message| Err(SourceError { line: line(), message }))

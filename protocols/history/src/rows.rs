@@ -1,19 +1,20 @@
-//! Operations as named fields: the common part of the JSON and table readers.
+//! Collects rows into a history: the common part of the JSON, table and log readers.
 
-use crate::columns::{Columns, Field, is_among, normalized};
+use crate::columns::{ColumnChoice, Columns, Field};
+use crate::details::{Detail, Kind};
 use crate::failures::is_unrelated;
+use crate::json;
+use crate::lease::Lease;
+use crate::messages::interpret;
 use crate::reading::Reading;
-use locklab_core::contract::Mode;
-use locklab_core::id::{ClientId, Incarnation, LockId, Owner, Token};
+use crate::row::{Row, invalid, without_zero_fraction};
+use crate::words::{Meaning, Verb};
+use locklab_core::id::{ClientId, Incarnation, LockId, Owner};
 use locklab_core::spec::linearizable::{
-    LockAction, OperationOutcome, SourceError, SourceEvent, SourceHistory, SourceOperation,
+    OperationOutcome, SourceError, SourceEvent, SourceHistory, SourceOperation,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
-
-/// How programs and databases write a missing value.
-const MISSING: &str =
-    r"null nil none na n/a #n/a nan nat - \n (null) [null] <null> <nil> undefined";
 
 /// Collects rows into a history.
 #[derive(Default)]
@@ -24,106 +25,12 @@ pub(crate) struct Rows {
     /// The columns of each kind of record so far.
     layouts: BTreeMap<Vec<String>, Rc<Columns>>,
     names: BTreeSet<String>,
-}
-
-/// The text of a row's fields.
-struct Row<'a> {
-    columns: &'a Columns,
-    cells: &'a [&'a str],
-}
-
-impl Row<'_> {
-    fn get(&self, field: Field) -> Option<&str> {
-        let cell = self.cells.get(self.columns.position(field)?)?.trim();
-        (!cell.is_empty()).then_some(cell)
-    }
-
-    fn required(&self, field: Field) -> Result<&str, String> {
-        self.get(field).ok_or_else(|| match (field.name(), self.columns.position(field)) {
-            (name, Some(_)) => format!("`{name}` is missing"),
-            (name, None) => format!("`{name}` is missing: {}", self.columns.how_to_map(name)),
-        })
-    }
-
-    /// Treats the usual markers of a missing value as an empty cell.
-    fn optional(&self, field: Field) -> Option<&str> {
-        self.get(field).filter(|cell| !MISSING.split(' ').any(|it| cell.eq_ignore_ascii_case(it)))
-    }
-
-    fn number<T: std::str::FromStr>(&self, field: Field) -> Result<Option<T>, String> {
-        let parse = |cell: &str| {
-            without_zero_fraction(cell)
-                .parse()
-                .map_err(|_| invalid(field, cell, "a whole number from 0"))
-        };
-        self.optional(field).map(parse).transpose()
-    }
-
-    fn action(&self) -> Result<LockAction, String> {
-        let word = self.required(Field::Action)?;
-        let action = LockAction::from_word(word).or_else(|| match &*normalized(word) {
-            "acquired" | "locked" | "acquirelock" | "obtain" => Some(LockAction::Acquire),
-            "released" | "unlocked" | "releaselock" => Some(LockAction::Release),
-            "leaseended" | "leaseexpired" | "expire" | "expired" => Some(LockAction::LeaseEnded),
-            _ => None,
-        });
-        let action = action
-            .ok_or_else(|| invalid(Field::Action, word, "acquire, release or lease-ended"))?;
-        match self.get(Field::Mode).filter(|_| action.acquires()) {
-            // `null` is a mode too, so it is looked up before the markers of a missing value.
-            Some(word) => match (mode(word), self.optional(Field::Mode)) {
-                (Some(mode), _) => Ok(LockAction::acquire_in(mode)),
-                (None, None) => Ok(action),
-                (None, Some(_)) => Err(invalid(Field::Mode, word, "read, write or a DLM mode")),
-            },
-            None => Ok(action),
-        }
-    }
-
-    fn outcome(&self, action: LockAction) -> Result<OperationOutcome, String> {
-        let word = self.required(Field::Outcome)?;
-        let token = if action.acquires() { self.number(Field::Token)?.map(Token) } else { None };
-        // In a column such as `status`, 0 could mean either.
-        let is_flag =
-            || is_among(&normalized(self.columns.name(Field::Outcome)), "ok success succeeded");
-        let outcome = match &*normalized(word) {
-            "ok" | "success" | "successful" | "succeeded" | "granted" | "acquired" | "released"
-            | "true" | "t" | "yes" => return Ok(OperationOutcome::Ok(token)),
-            "1" if word == "1" && is_flag() => return Ok(OperationOutcome::Ok(token)),
-            "fail" | "failed" | "failure" | "denied" | "busy" | "false" | "f" | "no" => {
-                OperationOutcome::Fail
-            }
-            "0" if is_flag() => OperationOutcome::Fail,
-            "unknown" | "info" | "timeout" | "timedout" | "error" => OperationOutcome::Unknown,
-            _ => return Err(invalid(Field::Outcome, word, "ok, fail or unknown")),
-        };
-        match token {
-            None | Some(Token(0)) => Ok(outcome),
-            Some(_) => Err(format!("the outcome is `{word}`, but only a grant has a token")),
-        }
-    }
-}
-
-/// Data frames write whole numbers as floats: `4.0`.
-fn without_zero_fraction(cell: &str) -> &str {
-    let whole = cell.strip_suffix(".0").or_else(|| cell.strip_suffix(".00"));
-    whole.filter(|whole| whole.parse::<u64>().is_ok()).unwrap_or(cell)
-}
-
-fn mode(word: &str) -> Option<Mode> {
-    Some(match &*normalized(word) {
-        "null" => Mode::Null,
-        "concurrentread" => Mode::ConcurrentRead,
-        "concurrentwrite" => Mode::ConcurrentWrite,
-        "protectedread" | "read" | "shared" => Mode::ProtectedRead,
-        "protectedwrite" => Mode::ProtectedWrite,
-        "exclusive" | "write" => Mode::Exclusive,
-        _ => return None,
-    })
-}
-
-fn invalid(field: Field, cell: &str, expected: &str) -> String {
-    format!("`{}` is `{cell}`; expected {expected}", field.name())
+    /// The number of messages that are not events.
+    skipped: usize,
+    /// The line of the first of them that mentions a lock.
+    first_suspicious: Option<usize>,
+    /// The indices of the user's patterns that matched.
+    matched: BTreeSet<usize>,
 }
 
 /// Returns the index of a name, in order of first appearance.
@@ -161,13 +68,23 @@ impl Rows {
         let columns = match self.layouts.get(&names) {
             Some(columns) => Rc::clone(columns),
             None => {
-                let columns = Rc::new(Columns::new(names.clone(), reading.choices));
+                let columns = Rc::new(Columns::new(names.clone(), &reading.layout.columns));
                 self.accept_columns(&columns, reading)?;
                 Rc::clone(self.layouts.entry(names).or_insert(columns))
             }
         };
         let cells: Vec<&str> = values.iter().map(String::as_str).collect();
         self.push(line, &columns, &cells, reading)
+    }
+
+    /// Records that a message is not an event.
+    pub(crate) fn skip(&mut self, line: usize, message: &str) {
+        self.skipped += 1;
+        if self.first_suspicious.is_none() {
+            let message = message.to_lowercase();
+            let is_suspicious = ["lock", "lease", "leader"].iter().any(|it| message.contains(it));
+            self.first_suspicious = is_suspicious.then_some(line);
+        }
     }
 
     pub(crate) fn push(
@@ -177,10 +94,12 @@ impl Rows {
         cells: &[&str],
         reading: &mut Reading<'_>,
     ) -> Result<(), String> {
-        let row = Row { columns, cells };
-        let action = row.action()?;
+        let mut row = Row { columns, cells, from_message: Vec::new() };
+        let Some(meaning) = self.meaning(line, &mut row, reading)? else { return Ok(()) };
+        let (kind, action) = meaning.stored(row.is_bare());
+        let action = row.with_mode(action)?;
         let client = ClientId::at(intern(&mut self.clients, row.required(Field::Client)?));
-        let lock = LockId::at(intern(&mut self.locks, row.get(Field::Lock).unwrap_or_default()));
+        let lock = LockId::at(intern(&mut self.locks, &row.lock()));
         if self.locks.len() > 1 && self.locks.contains_key("") {
             return Err("some operations name a lock and others do not; name it in all".to_owned());
         }
@@ -188,31 +107,145 @@ impl Rows {
             Ok(time) => Ok(SourceEvent { line, time, timed: true }),
             Err(problem) => Err(format!("`{}` is `{cell}`: {problem}", field.name())),
         };
-        let call = event(Field::Called, row.required(Field::Called)?)?;
+        let is_event = columns.has_events();
+        let first = if is_event { Field::Time } else { Field::Called };
+        let call = event(first, row.required(first)?)?;
         let end = row.optional(Field::Returned).map(|cell| event(Field::Returned, cell));
-        let (end, outcome) = (end.transpose()?, row.outcome(action)?);
+        let is_instant = is_event || kind == Kind::Loss;
+        let end = end.transpose()?.or(is_instant.then_some(call));
+        let outcome = row.outcome(meaning)?;
         if end.is_none() && outcome != OperationOutcome::Unknown {
             let missing = row.required(Field::Returned).err();
             let missing = missing.unwrap_or_else(|| "`returned` is missing".to_owned());
             return Err(format!("{missing}; only an unknown outcome may omit it"));
         }
-        if outcome == OperationOutcome::Fail && row.optional(Field::Error).is_some_and(is_unrelated)
-        {
-            reading.unrelated_failures.insert(self.source.operations.len());
-        }
+        let has_unrelated_error = outcome == OperationOutcome::Fail
+            && row.optional(Field::Error).is_some_and(is_unrelated);
+        let mut detail = Detail { kind, is_event, has_unrelated_error, ..Detail::default() };
+        self.read_extras(&row, &mut detail, reading)?;
+        detail.lease = detail.lease.filter(|_| action.acquires() || kind == Kind::Renewal);
         let incarnation = Incarnation(row.number(Field::Life)?.unwrap_or(1));
         let process = Owner { client, incarnation };
         self.source.semaphore |=
             row.get(Field::Semaphore).is_some_and(|cell| cell.eq_ignore_ascii_case("true"));
         self.source.operations.push(SourceOperation { process, lock, action, outcome, call, end });
+        reading.details.push(detail);
         Ok(())
     }
 
-    pub(crate) fn finish(self, reading: &Reading<'_>) -> Result<SourceHistory, SourceError> {
-        let Self { mut source, clients, locks, names, .. } = self;
-        let names = Vec::from_iter(names);
-        if let Some(choice) = reading.choices.iter().find(|it| it.position(&names).is_none()) {
+    /// Returns `None` for a row that is skipped. An unknown action is an error, but a log has many
+    /// messages that are not about locks.
+    fn meaning(
+        &mut self,
+        line: usize,
+        row: &mut Row<'_>,
+        reading: &Reading<'_>,
+    ) -> Result<Option<Meaning>, String> {
+        let is_message = row.columns.position(Field::Message).is_some();
+        let text = match is_message {
+            true => row.get(Field::Message).unwrap_or_default(),
+            false => row.required(Field::Action)?,
+        };
+        // In `event=lock status=released`, the outcome names the event.
+        if row.columns.has_events()
+            && ["lock", "lease"].iter().any(|noun| text.eq_ignore_ascii_case(noun))
+            && let Some(meaning) = row.get(Field::Outcome).and_then(Meaning::of)
+            && meaning.verb != Verb::Nothing
+        {
+            row.from_message.push((Field::Outcome, ""));
+            return Ok(Some(meaning));
+        }
+        let Some(found) = interpret(text, &reading.layout.events) else {
+            if is_message {
+                self.skip(line, text);
+                return Ok(None);
+            }
+            let expected = format!(
+                "acquire, renew, release, lost or lease-ended; explain it with `--event \
+                 'MEANING={text}'`, where MEANING is {}",
+                Meaning::NAMES
+            );
+            return Err(invalid(Field::Action, text, &expected));
+        };
+        self.matched.extend(found.pattern);
+        row.from_message = found.fields;
+        // Such a row need not name a client or a lock.
+        if found.meaning.stored(row.is_bare()).0 == Kind::Remark {
+            self.skip(line, "");
+            return Ok(None);
+        }
+        Ok(Some(found.meaning))
+    }
+
+    /// Reads the lease, and the unused fields that could name the lock.
+    fn read_extras(
+        &mut self,
+        row: &Row<'_>,
+        detail: &mut Detail,
+        reading: &mut Reading<'_>,
+    ) -> Result<(), String> {
+        let columns = row.columns;
+        let choices = &reading.layout.columns;
+        let mut unused =
+            Vec::from_iter(columns.unread.iter().map(|at| (&*columns.names[*at], row.cell(*at))));
+        if let Some(cell) = row.optional(Field::Lease) {
+            let name = columns.name(Field::Lease);
+            detail.lease = Lease::parse(cell, name, &reading.times);
+            let is_guessed = columns.position(Field::Lease).is_some()
+                && ColumnChoice::of(choices, Field::Lease).next().is_none();
+            match detail.lease {
+                Some(_) => {}
+                // A column `lease` may have the name or the id of a lease.
+                None if is_guessed && name.eq_ignore_ascii_case("lease") => {
+                    self.source.ignore_field(name);
+                    unused.push((name, cell));
+                }
+                None => {
+                    let expected = format!(
+                        "a duration such as `30s`, or the time of expiry; to skip the column, pass \
+                         `--column ignore={name}`"
+                    );
+                    return Err(invalid(Field::Lease, cell, &expected));
+                }
+            }
+        }
+        let has_lock = row.get(Field::Lock).is_some();
+        for (name, cell) in unused {
+            let mut label = |field: (&str, &str)| {
+                detail.labels.extend(reading.labels.label(field, has_lock, choices));
+            };
+            match json::nested_fields(name, cell) {
+                Some(fields) => fields.iter().for_each(|(name, value)| label((name, value))),
+                None => label((name, cell)),
+            }
+        }
+        Ok(())
+    }
+
+    pub(crate) fn finish(self, reading: &mut Reading<'_>) -> Result<SourceHistory, SourceError> {
+        let Self { mut source, clients, locks, names, skipped, first_suspicious, matched, .. } =
+            self;
+        let names = Vec::from_iter(
+            names.into_iter().chain(reading.labels.names()).collect::<BTreeSet<_>>(),
+        );
+        if let Some(choice) = reading.layout.columns.iter().find(|it| it.position(&names).is_none())
+        {
             return Err(SourceError { line: 1, message: choice.not_found(&names) });
+        }
+        reading.skipped_rows = skipped;
+        if skipped > 0 {
+            let hint = first_suspicious.map(|line| {
+                format!(
+                    "; line {line} is the first that mentions a lock (describe events with --event)"
+                )
+            });
+            let hint = hint.unwrap_or_default();
+            source.notes.push(format!("lines that are not events were skipped: {skipped}{hint}"));
+        }
+        for (index, pattern) in reading.layout.events.iter().enumerate() {
+            if !matched.contains(&index) {
+                source.notes.push(format!("`--event {}` matched no line", pattern.written));
+            }
         }
         if locks.contains_key("") {
             let hint = match source.ignored_fields.is_empty() {

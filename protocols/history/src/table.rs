@@ -26,21 +26,21 @@ pub(crate) fn parse(text: &str, reading: &mut Reading<'_>) -> Result<SourceHisto
     let (text, stated_rows) = printed::without_decoration(text);
     let source = match printed::has_records(&text) {
         true => printed::parse_records(&text, reading)?,
-        false => match find_header(&text, reading.choices) {
+        false => match find_header(&text, &reading.layout.columns) {
             Ok(header) => parse_rows(&text, header, reading)?,
             Err(error) => {
-                let text = printed::with_bars(&text, reading.choices).ok_or(error)??;
-                parse_rows(&text, find_header(&text, reading.choices)?, reading)?
+                let text = printed::with_bars(&text, &reading.layout.columns).ok_or(error)??;
+                parse_rows(&text, find_header(&text, &reading.layout.columns)?, reading)?
             }
         },
     };
-    match stated_rows.filter(|(_, rows)| *rows != source.operations.len()) {
+    let found = source.operations.len() + reading.skipped_rows;
+    match stated_rows.filter(|(_, rows)| *rows != found) {
         None => Ok(source),
         Some((line, rows)) => {
             let message = format!(
-                "the table should have {rows} rows, but has {}; export it again, or delete the \
-                 row count if you edited it",
-                source.operations.len()
+                "the table should have {rows} rows, but has {found}; export it again, or delete \
+                 the row count if you edited it"
             );
             Err(SourceError { line, message })
         }
@@ -79,7 +79,7 @@ fn parse_rows(
         }
         // Concatenated files repeat the header, possibly with the columns in another order.
         let is_header = cells.iter().eq(&columns.names);
-        let other = (!is_header).then(|| as_header(&cells, reading.choices)).flatten();
+        let other = (!is_header).then(|| as_header(&cells, &reading.layout.columns)).flatten();
         if is_header || other.is_some() {
             columns = other.unwrap_or(columns);
             rows.accept_columns(&columns, reading).map_err(at_line)?;
@@ -90,7 +90,8 @@ fn parse_rows(
                            the separator";
             return Err(at_line(message.to_owned()));
         }
-        let positions = [Field::Called, Field::Returned].map(|field| columns.position(field));
+        let first = if columns.has_events() { Field::Time } else { Field::Called };
+        let positions = [first, Field::Returned].map(|field| columns.position(field));
         let plain = positions.map(|at| commas.plain_time(line, cells.get(at?)?));
         for (position, time) in positions.into_iter().flatten().zip(&plain) {
             match time {
@@ -127,14 +128,20 @@ fn columns_of(cells: &[&str], choices: &[ColumnChoice]) -> Columns {
 fn as_header(cells: &[&str], choices: &[ColumnChoice]) -> Option<Columns> {
     // This test is cheap and rules out every operation, because each has a time.
     let is_time = |cell: &&str| cell.bytes().filter(u8::is_ascii_digit).count() * 3 > cell.len();
-    let is_chosen = |cell: &str| choices.iter().any(|it| it.position(&[cell.to_owned()]).is_some());
+    let is_chosen = |cell: &str| choices.iter().any(|it| it.is_for(cell));
     if cells.iter().any(|cell| is_time(cell) && !is_chosen(cell)) {
         return None;
     }
     Some(columns_of(cells, choices)).filter(|columns| columns.missing().is_empty())
 }
 
-fn find_header(text: &str, choices: &[ColumnChoice]) -> Result<Header, SourceError> {
+/// Returns true if one of the first lines names at least two fields.
+pub(crate) fn has_header(text: &str, choices: &[ColumnChoice]) -> bool {
+    let is_header = |header: Header| header.columns.names.len() - header.columns.unread.len() >= 2;
+    printed::has_records(text) || best_header(text, choices).is_some_and(is_header)
+}
+
+fn best_header(text: &str, choices: &[ColumnChoice]) -> Option<Header> {
     let mut candidates = Vec::new();
     let mut offset = 0;
     for (index, line) in text.split_inclusive('\n').take(HEADER_WITHIN).enumerate() {
@@ -149,14 +156,19 @@ fn find_header(text: &str, choices: &[ColumnChoice]) -> Result<Header, SourceErr
             break;
         }
     }
-    let best = candidates.into_iter().min_by_key(|header| {
+    candidates.into_iter().min_by_key(|header| {
         (header.columns.missing().len(), header.line, Reverse(header.columns.names.len()))
-    });
+    })
+}
+
+fn find_header(text: &str, choices: &[ColumnChoice]) -> Result<Header, SourceError> {
+    let best = best_header(text, choices);
     let expected = "client,lock,action,called,returned,outcome";
     let Some(best) = best.filter(|header| header.columns.missing().len() < REQUIRED.len()) else {
         let message = format!(
-            "unrecognized format: expected JSON, a Jepsen history, or a table with a header such \
-             as `{expected}`; map other column names with `--column FIELD=COLUMN`"
+            "unrecognized format: expected JSON, a Jepsen history, a log of lock events, or a table \
+             with a header such as `{expected}`; map other column names with `--column \
+             FIELD=COLUMN`, or describe a log's messages with `--event 'acquired=took {{lock}}'`"
         );
         return Err(SourceError { line: 1, message });
     };

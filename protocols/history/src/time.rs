@@ -1,6 +1,6 @@
 //! Timestamps: numbers in any unit, or dates with times.
 //!
-//! Verdicts depend only on the order of timestamps. The unit matters for display.
+//! Without a lease or a skew, verdicts depend only on the order of timestamps.
 
 mod clock;
 mod date;
@@ -8,6 +8,7 @@ mod date;
 pub(crate) use clock::Clock;
 pub use clock::TimeUnit;
 pub use date::DateOrder;
+pub(crate) use date::is_zone;
 
 use date::{Extent, Timestamp};
 
@@ -56,7 +57,7 @@ impl TimeReader {
 
     /// Returns true if the times were read as numbers, but every one is also a date and a time.
     pub(crate) fn numbers_are_dates(&self) -> bool {
-        self.notation == Some(Notation::Number) && !self.has_number_that_is_no_date
+        self.is_numeric() && !self.has_number_that_is_no_date
     }
 
     pub(crate) fn parse(&mut self, text: &str) -> Result<i128, &'static str> {
@@ -81,6 +82,18 @@ impl TimeReader {
         }
     }
 
+    pub(crate) fn is_numeric(&self) -> bool {
+        self.notation == Some(Notation::Number)
+    }
+
+    /// Parses a timestamp that is not the time of an event. Returns `None` if it cannot be compared
+    /// with those times, as when only one has a UTC offset.
+    pub(crate) fn compatible(&self, text: &str) -> Result<Option<i128>, &'static str> {
+        let mut reader = Self::new(self.order, false);
+        let time = reader.parse(text)?;
+        Ok((reader.notation == self.notation && reader.zone == self.zone).then_some(time))
+    }
+
     /// Parses a timestamp to seconds since 1970.
     fn parse_timestamp(&mut self, text: &str) -> Result<(Notation, i128), &'static str> {
         let timestamp = Timestamp::parse(text)?;
@@ -101,7 +114,7 @@ impl TimeReader {
 }
 
 /// Parses a decimal number exactly. A float would round nanoseconds since 1970.
-fn parse_number(text: &str) -> Option<i128> {
+pub(crate) fn parse_number(text: &str) -> Option<i128> {
     let (mantissa, exponent) = match text.split_once(['e', 'E']) {
         Some((mantissa, exponent)) => (mantissa, exponent.parse::<i8>().ok()?),
         None => (text, 0),

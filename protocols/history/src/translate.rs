@@ -3,7 +3,7 @@
 //! Checkers and monitors are shared with the simulator, so they write `c1`, `L2` and `0.003 s`.
 
 use crate::recorded::{NANOS_PER_RANK, RecordedHistory, rank_of};
-use locklab_core::id::{ClientId, LockId};
+use locklab_core::id::{ClientId, LockId, Owner};
 use locklab_core::spec::linearizable::{SourceEvent, SourceOperation};
 
 /// A word that stands for something in the file.
@@ -92,6 +92,26 @@ impl RecordedHistory {
         })
     }
 
+    /// Returns the file's name for the client of an operation.
+    pub(crate) fn client_of(&self, index: usize) -> String {
+        let Owner { client, incarnation } = self.source.operations[index].process;
+        let life = Some(incarnation.0).filter(|life| *life != 1);
+        self.name(&Reference::Client(client, life)).unwrap_or_default()
+    }
+
+    /// Returns the file's name for the lock of an operation.
+    pub(crate) fn lock_of(&self, index: usize) -> String {
+        self.name(&Reference::Lock(self.source.operations[index].lock)).unwrap_or_default()
+    }
+
+    /// Describes the call or the return of an operation, by its time and its line.
+    pub(crate) fn moment_of(&self, index: usize, time: i128) -> String {
+        let operation = &self.source.operations[index];
+        let event = operation.end.filter(|end| end.time == time).unwrap_or(operation.call);
+        let place = self.place(index, event);
+        if event.timed { format!("{} ({place})", self.clock.show(time)) } else { place }
+    }
+
     fn name(&self, found: &Reference) -> Option<String> {
         match *found {
             Reference::Client(client, life) => {
@@ -117,7 +137,11 @@ impl RecordedHistory {
                 operation.end.into_iter().chain([operation.call]).find(|it| it.time == time);
             Some((relevance(operation), index, event?))
         });
-        let events: Vec<_> = events.collect();
+        let mut events: Vec<_> = events.collect();
+        // An expiry that was added repeats the line of its grant.
+        if events.first().is_some_and(|(_, index, _)| *index < self.rows().len()) {
+            events.retain(|(_, index, _)| *index < self.rows().len());
+        }
         let (best, _, event) = *events.iter().max_by_key(|(relevance, ..)| *relevance)?;
         let relevant = events.iter().filter(|(relevance, ..)| *relevance == best).take(3);
         let places: Vec<String> = relevant.map(|(_, index, it)| self.place(*index, *it)).collect();
@@ -127,7 +151,7 @@ impl RecordedHistory {
 
     /// Names the line of an event, and its operation if the line has several.
     fn place(&self, index: usize, event: SourceEvent) -> String {
-        let on_line = self.source.operations.iter().filter(|one| one.call.line == event.line);
+        let on_line = self.rows().iter().filter(|one| one.call.line == event.line);
         match on_line.take(2).count() {
             2 => format!("line {}, operation {}", event.line, index + 1),
             _ => format!("line {}", event.line),

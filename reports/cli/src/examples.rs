@@ -222,6 +222,8 @@ pub(super) const JUDGE: &str = "\
 Examples:
   locklab judge locks.csv --html locks.html
       Check a log and draw its timeline
+  locklab judge events.jsonl --lease 30s --skew 250ms
+      Check the events of several hosts, for a lock with a lease
   locklab judge history.edn --as fenced-mutex
       Check a Jepsen history against a given lock model
   locklab judge - --column client=pod --column called=t0
@@ -232,7 +234,11 @@ Examples:
 Formats:
   client,lock,action,called,returned,outcome,token
   pod-a,billing,acquire,2026-01-05T10:00:00.120Z,2026-01-05T10:00:00.150Z,ok,4
-      CSV, TSV or psql output. Actions: acquire, release, lease-ended. Outcomes: ok, fail, unknown
+      CSV, TSV or psql output. Actions: acquire, renew, release, lease-ended. Outcomes: ok, fail, unknown
+  {\"time\":\"2026-01-05T10:00:00.150Z\",\"client\":\"pod-a\",\"event\":\"acquired\",\"ttl\":\"30s\"}
+      Events, as JSON or a table: acquired, renewed, released, lost
+  pod-a I0105 10:00:00.150000 1 leaderelection.go:271] successfully acquired lease default/billing
+      Text from client-go, ShedLock or python-redis-lock; describe other messages with --event
   {\"client\":2,\"lock\":1,\"action\":\"acquire\",\"mode\":\"read\",\"called\":4,\"returned\":8,\"outcome\":\"ok\"}
       JSON, with the same fields; `token` and `mode` are optional
   {:process 0, :type :invoke, :f :acquire, :value nil, :time 10}

@@ -11,17 +11,19 @@ use locklab_formats::tables::painted;
 use locklab_formats::terminal::{Terminal, TextStyle, many};
 use locklab_formats::visible::{visible, visible_path};
 use locklab_history::{
-    ColumnChoice, DateOrder, Format, HistoryReport, Layout, ReadOptions, RecordedHistory,
-    SourceError, TimeUnit,
+    ColumnChoice, DateOrder, EventPattern, Format, HistoryReport, Layout, ReadOptions,
+    RecordedHistory, SourceError, TimeUnit,
 };
 use locklab_protocols::spec::Verdict;
 use locklab_protocols::spec::linearizable::{Budget, LockSemantics};
 use locklab_scenarios::history::judged;
 use locklab_scenarios::input::{decode_leniently, read_all};
 use locklab_scenarios::program;
+use locklab_scenarios::sim::text::parse_duration;
 use locklab_scenarios::story::{self, ALL_TIME};
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
+use std::time::Duration;
 
 /// Histories of a million operations exceed the limit for other files.
 const MAX_HISTORY_BYTES: u64 = 1 << 30;
@@ -38,14 +40,26 @@ pub(super) struct Judge {
     #[arg(long, value_enum)]
     format: Option<FormatArg>,
     /// Read FIELD from COLUMN, as in `client=pod` (repeatable). The fields are client, lock, action,
-    /// called, returned, outcome, token, mode, life and error [default: recognised by their names]
+    /// message, time, called, returned, outcome, lease, token, mode, life, error and ignore
+    /// [default: recognised by their names]
     #[arg(long = "column", value_name = "FIELD=COLUMN", value_delimiter = ',')]
     columns: Vec<ColumnChoice>,
+    /// Read a word or a message as an event, as in `acquired=took lock {lock}` (repeatable). The
+    /// meanings are acquired, renewed, holding, released, lost, expired and ignore
+    #[arg(long = "event", value_name = "MEANING=TEXT")]
+    events: Vec<EventPattern>,
+    /// The lease of each grant for which the log states none, such as 30s
+    #[arg(long, value_name = "TIME", value_parser = lease)]
+    lease: Option<Duration>,
+    /// The largest difference between the clocks of two hosts, such as 250ms. An overlap that it
+    /// could cause or hide is reported as unknown [default: all times are from one clock]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    skew: Option<Duration>,
     /// The order of day, month and year in a date such as 01/05/2026 [default: the one that fits
     /// the file]
     #[arg(long, value_enum, value_name = "ORDER")]
     date_order: Option<DateOrderArg>,
-    /// The unit of numeric times; it affects how times are shown, not the verdict [default:
+    /// The unit of numeric times; only a lease or a skew makes the verdict depend on it [default:
     /// auto-detected for Unix timestamps; otherwise seconds for decimals and nanoseconds for
     /// integers]
     #[arg(long, value_enum, value_name = "UNIT")]
@@ -69,7 +83,7 @@ pub(super) struct Judge {
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
 enum FormatArg {
-    /// One JSON object per operation
+    /// One JSON object per operation or event
     Json,
     /// A table with a header: CSV, TSV, or the output of psql, mysql or sqlite3
     #[value(alias = "tsv", alias = "table")]
@@ -79,6 +93,8 @@ enum FormatArg {
     Edn,
     /// Porcupine's operations, as Go writes them in JSON
     Porcupine,
+    /// Lines with a client, a timestamp and a message, or with key=value pairs
+    Log,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
@@ -126,6 +142,12 @@ impl Judge {
                 "The history is linearizable as a {name}. If your lock is one, use `--as {name}`.\n"
             ));
         }
+        if report.is_broken() && history.describe_timing().is_none() {
+            output::print(
+                "If the lock has a lease, pass `--lease`. If the times are from several hosts, pass \
+                 `--skew`.\n",
+            );
+        }
         if let Some(page) = page {
             let about: Vec<&str> = summary.iter().map(String::as_str).collect();
             let text = html::run(&self.timeline(&history, &report), "recorded", &about, None);
@@ -152,6 +174,7 @@ impl Judge {
             FormatArg::Csv => Format::Csv,
             FormatArg::Edn => Format::Edn,
             FormatArg::Porcupine => Format::Porcupine,
+            FormatArg::Log => Format::Log,
         });
         let time_unit = self.time_unit.map(|unit| match unit {
             TimeUnitArg::S => TimeUnit::Seconds,
@@ -161,6 +184,9 @@ impl Judge {
         });
         let mut layout = Layout::default();
         layout.columns.clone_from(&self.columns);
+        layout.events.clone_from(&self.events);
+        layout.lease = self.lease;
+        layout.skew = self.skew;
         layout.date_order = self.date_order.map(|order| match order {
             DateOrderArg::Dmy => DateOrder::DayFirst,
             DateOrderArg::Mdy => DateOrder::MonthFirst,
@@ -222,6 +248,11 @@ impl Judge {
     }
 }
 
+fn lease(text: &str) -> Result<Duration, String> {
+    let lease = Some(parse_duration(text)?).filter(|lease| !lease.is_zero());
+    lease.ok_or_else(|| "a lease must be longer than zero; omit it if the lock has none".to_owned())
+}
+
 fn read_stdin() -> Result<Vec<u8>, CliError> {
     if io::stdin().is_terminal() {
         output::tell("reading the history from standard input; end it with Ctrl-D");
@@ -250,7 +281,8 @@ fn summary(history: &RecordedHistory, report: &HistoryReport) -> Vec<String> {
         format!("model:   {}", report.model),
     ];
     let notes = history.notes().into_iter().map(|note| format!("note:    {}", visible(&note)));
-    lines.into_iter().chain(notes).collect()
+    let timing = history.describe_timing().map(|timing| format!("timing:  {timing}"));
+    lines.into_iter().chain(timing).chain(notes).collect()
 }
 
 fn row(name: &str, verdict: &Verdict) -> Vec<(TextStyle, String)> {

@@ -78,6 +78,26 @@ fn judge_exit_codes() {
 }
 
 #[test]
+fn judge_applies_the_lease_the_skew_and_the_words_of_events() {
+    let log = "time,client,event\n10:00:00,a,acquired\n10:00:31,b,won\n10:00:42,a,released\n";
+    let silent = log.replace("10:00:42,a", "10:00:42,b");
+    for (text, options, code, message) in [
+        (log, "--lease 30s", 1, "for 11.000 s"),
+        (log, "--lease 30s --skew 12s", 3, "clocks differ by at most 12.000 s"),
+        (&silent, "--lease 30s", 3, "may both have held"),
+        (&silent, "--lease 1m", 1, "no lease had expired"),
+        (log, "--lease 0s", 2, "longer than zero"),
+    ] {
+        let line = format!("judge log.csv --event acquired=won {options}");
+        let (output, _) = run_with("log.csv", text, &line);
+        let printed = stdout(&output) + &stderr(&output);
+        let printed = Vec::from_iter(printed.split_whitespace()).join(" ");
+        assert_eq!(output.status.code(), Some(code), "{options}: {printed}");
+        assert!(printed.contains(message), "{options}: {printed}");
+    }
+}
+
+#[test]
 fn judge_writes_the_names_of_the_history_as_text() {
     let text = TWO_HOLDERS.replace("pod-b", "<b>\u{1b}[2J");
     let (output, directory) = run_with("log.csv", text, "judge log.csv --html page.html");

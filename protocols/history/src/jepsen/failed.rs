@@ -16,8 +16,15 @@ struct Rewritten {
     text: String,
     /// The line of the file for each line of the text.
     lines: Vec<usize>,
-    /// By the last line of each event: if it is a failure, whether its error is unrelated.
-    events: BTreeMap<usize, Option<bool>>,
+    /// The events, by their last lines.
+    events: BTreeMap<usize, Event>,
+}
+
+struct Event {
+    /// If it is a failure, whether its error is unrelated.
+    failure: Option<bool>,
+    /// The fields of an invocation that the reader does not use.
+    unread: Vec<(String, String)>,
 }
 
 impl Rewritten {
@@ -33,7 +40,8 @@ impl Rewritten {
             if depth > 0 {
                 continue;
             }
-            let failure = Failure::of(&event[1..event.len() - 1]);
+            let inner = &event[1..event.len() - 1];
+            let failure = Failure::of(inner);
             for (old, new) in failure.iter().flat_map(|failure| &failure.replacements) {
                 rewritten.push(&edn[copied..old.offset]);
                 rewritten.text += new;
@@ -41,7 +49,10 @@ impl Rewritten {
             }
             rewritten.push(&edn[copied..token.range().end]);
             copied = token.range().end;
-            rewritten.events.insert(rewritten.lines.len(), failure.map(|it| it.is_unrelated));
+            let failure = failure.map(|it| it.is_unrelated);
+            rewritten
+                .events
+                .insert(rewritten.lines.len(), Event { failure, unread: unread(inner) });
             rewritten.text.push('\n');
             rewritten.lines.push(rewritten.original(rewritten.lines.len()));
             event.clear();
@@ -61,6 +72,43 @@ impl Rewritten {
     }
 }
 
+/// Returns the keys and values between the braces of a map.
+fn entries<'a, 't>(mut rest: &'a [Token<'t>]) -> impl Iterator<Item = (&'t str, &'a [Token<'t>])> {
+    std::iter::from_fn(move || {
+        let (key, after) = rest.split_first()?;
+        let (value, after) = first_form(after);
+        rest = after;
+        Some((key.text, value))
+    })
+}
+
+fn get<'a, 't>(map: &'a [Token<'t>], wanted: &str) -> &'a [Token<'t>] {
+    entries(map).find(|(key, _)| *key == wanted).map_or(&[], |(_, value)| value)
+}
+
+/// Returns the fields of an invocation that could name its lock, with those in its value.
+fn unread(event: &[Token<'_>]) -> Vec<(String, String)> {
+    if !matches!(get(event, ":type"), [kind] if kind.text == ":invoke") {
+        return Vec::new();
+    }
+    let field = |prefix: &str, key: &str, form: &[Token<'_>]| {
+        let words = form.iter().filter(|token| token.nesting() == 0 && token.text != "nil");
+        let words = Vec::from_iter(words.map(|token| token.text.trim_matches([':', '"'])));
+        (format!("{prefix}{}", key.trim_matches([':', '"'])), words.join(" "))
+    };
+    let mut fields = Vec::new();
+    for (key, form) in entries(event) {
+        match (key, form) {
+            (":type" | ":f" | ":process" | ":time" | ":index" | ":key" | ":lock", _) => {}
+            (":value", [open, inner @ .., _]) if open.text == "{" => {
+                fields.extend(entries(inner).map(|(key, form)| field("value.", key, form)));
+            }
+            _ => fields.push(field("", key, form)),
+        }
+    }
+    fields
+}
+
 /// An event with the type `:fail`, or with the type `:ok` and the value `false`.
 struct Failure<'a> {
     /// The tokens to replace, in their order.
@@ -71,17 +119,7 @@ struct Failure<'a> {
 impl<'a> Failure<'a> {
     /// Takes the tokens between the braces of an event.
     fn of(event: &[Token<'a>]) -> Option<Self> {
-        let get = |wanted: &str| {
-            let mut rest = event;
-            while let [key, after @ ..] = rest {
-                let (value, after) = first_form(after);
-                if key.text == wanted {
-                    return value;
-                }
-                rest = after;
-            }
-            rest
-        };
+        let get = |wanted| get(event, wanted);
         let [kind] = get(":type") else { return None };
         let result = match get(":value") {
             [open, pair @ .., _] if matches!(open.text, "[" | "(") => first_form(pair).1,
@@ -112,11 +150,14 @@ pub(super) fn parse(edn: &str, reading: &mut Reading<'_>) -> Result<SourceHistor
         line: rewritten.original(error.line),
         message: error.problem.to_string(),
     })?;
-    for (index, operation) in source.operations.iter_mut().enumerate() {
-        let event = operation.end.and_then(|end| rewritten.events.range(end.line..).next());
-        if let Some((_, Some(is_unrelated))) = event {
+    let event_at = |line: usize| rewritten.events.range(line..).next().map(|(_, event)| event);
+    for operation in &mut source.operations {
+        let unread = event_at(operation.call.line).map_or(&[][..], |event| &event.unread);
+        let has_lock = source.locks.get(&operation.lock).is_some_and(|name| !name.is_empty());
+        let detail = reading.push_unread(unread, has_lock);
+        if let Some(is_unrelated) = operation.end.and_then(|end| event_at(end.line)?.failure) {
             operation.outcome = OperationOutcome::Fail;
-            reading.unrelated_failures.extend(is_unrelated.then_some(index));
+            detail.has_unrelated_error = is_unrelated;
         }
         for event in [&mut operation.call].into_iter().chain(&mut operation.end) {
             event.line = rewritten.original(event.line);
@@ -129,5 +170,5 @@ pub(super) fn parse(edn: &str, reading: &mut Reading<'_>) -> Result<SourceHistor
         };
         *note = format!("{before}at line {},{after}", rewritten.original(line));
     }
-    Ok(source)
+    reading.name_locks(source)
 }

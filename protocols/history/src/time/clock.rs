@@ -32,14 +32,19 @@ pub enum TimeUnit {
 impl TimeUnit {
     const ALL: [Self; 4] = [Self::Seconds, Self::Millis, Self::Micros, Self::Nanos];
 
-    fn to_nanos(self, time: i128) -> i128 {
+    /// Returns the fixed-point value of one nanosecond in this unit.
+    fn nanosecond(self) -> i128 {
         let nanos_per_unit = match self {
             Self::Seconds => NANOS_PER_SECOND,
             Self::Millis => 1_000_000,
             Self::Micros => 1_000,
             Self::Nanos => 1,
         };
-        time / (ONE / nanos_per_unit)
+        ONE / nanos_per_unit
+    }
+
+    pub(crate) fn to_nanos(self, time: i128) -> i128 {
+        time / self.nanosecond()
     }
 
     /// Returns the date in seconds since 1970, if the time is a plausible one in this unit.
@@ -131,6 +136,21 @@ impl Clock {
     /// Converts a time to nanoseconds, if it has a unit.
     pub(crate) fn to_nanos(self, time: i128) -> Option<i128> {
         self.unit.map(|unit| unit.to_nanos(time))
+    }
+
+    /// Converts nanoseconds to the scale of the times, if their unit is known and not just assumed.
+    pub(crate) fn length(self, nanos: i128) -> Option<i128> {
+        let unit = self.unit.filter(|_| !self.is_assumed)?;
+        Some(nanos.saturating_mul(unit.nanosecond()).min(super::MAX))
+    }
+
+    pub(crate) fn show_length(self, length: i128) -> Option<String> {
+        self.to_nanos(length).map(seconds)
+    }
+
+    /// Returns true if a number is a plausible date in some unit.
+    pub(crate) fn is_any_date(time: i128) -> bool {
+        TimeUnit::ALL.into_iter().any(|unit| unit.as_date(time).is_some())
     }
 
     /// Returns the number that the file wrote, without any fraction.

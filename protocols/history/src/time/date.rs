@@ -24,6 +24,11 @@ const ZONES: [(i32, &str); 11] = [
     (-8, "pst"),
 ];
 
+/// Returns true for the lowercase name of a time zone whose offset is known.
+pub(crate) fn is_zone(word: &str) -> bool {
+    ZONES.iter().any(|(_, names)| names.split(' ').any(|name| name == word))
+}
+
 /// The order of the numbers in a date.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]

@@ -135,7 +135,7 @@ fn rejects_malformed_and_ambiguous_files() {
         (row("a,x,acquire,noon,6,ok"), 4, "ISO 8601"),
         (row("a,x,acquire,5,,ok"), 4, "`returned` is missing"),
         (row("a,,acquire,5,6,ok"), 4, "name a lock"),
-        (row("a,x,renew,5,6,ok"), 4, "`action` is `renew`"),
+        (row("a,x,steal,5,6,ok"), 4, "`action` is `steal`"),
         (row("a,x,acquire,5,6,maybe"), 4, "`outcome` is `maybe`"),
         (row("a,x,acquire,5,6,ok,7"), 4, "more fields"),
         (row("a,x,acquire,5,6,\"ok\nb,x,acquire,7,8,ok"), 4, "not closed"),
@@ -200,7 +200,13 @@ fn the_failing_prefix_is_minimal_and_keeps_the_names() {
 #[test]
 fn damaged_files_never_panic() {
     let small = ["epoch-millis.jsonl", "iso-times.jsonl", "log.csv", "named-locks.edn"];
-    let large = ["failed-release.edn", "jepsen-as-json.json", "jepsen.log", "psql-aligned.txt"];
+    let large = [
+        "failed-release.edn",
+        "jepsen-as-json.json",
+        "jepsen.log",
+        "psql-aligned.txt",
+        "client-go.log",
+    ];
     for (name, step) in small.map(|it| (it, 1)).into_iter().chain(large.map(|it| (it, 5))) {
         let text = file(name);
         for at in (0..text.len()).step_by(step) {

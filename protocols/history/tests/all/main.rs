@@ -3,10 +3,15 @@
 mod exports;
 mod files;
 mod formats_agree;
+mod leases;
+mod lock_names;
+mod logs;
+mod simulated;
 
 use locklab_core::spec::Verdict;
 use locklab_core::spec::linearizable::Budget;
-use locklab_history::{HistoryReport, ReadOptions, RecordedHistory};
+use locklab_core::text::parse_duration;
+use locklab_history::{HistoryReport, Layout, ReadOptions, RecordedHistory, SourceError, TimeUnit};
 
 fn file(name: &str) -> String {
     let path = format!("{}/tests/files/{name}", env!("CARGO_MANIFEST_DIR"));
@@ -21,6 +26,48 @@ fn read(text: &str) -> RecordedHistory {
 #[track_caller]
 fn check(text: &str) -> HistoryReport {
     read(text).check(None, Budget::default())
+}
+
+/// Reads and checks a history with options as on the command line, such as `lease 30s; as mutex`.
+fn try_judge(text: &str, options: &str) -> Result<(RecordedHistory, HistoryReport), SourceError> {
+    let mut layout = Layout::default();
+    let mut read_options = ReadOptions::default();
+    let mut model = None;
+    for option in options.split("; ").filter(|option| !option.is_empty()) {
+        match option.split_once(' ').expect(option) {
+            ("lease", value) => layout.lease = Some(parse_duration(value).expect(value)),
+            ("skew", value) => layout.skew = Some(parse_duration(value).expect(value)),
+            ("column", value) => layout.columns.push(value.parse().expect(value)),
+            ("event", value) => layout.events.push(value.parse().expect(value)),
+            ("as", value) => model = Some(value.parse().expect(value)),
+            ("time-unit", "s") => read_options.time_unit = Some(TimeUnit::Seconds),
+            _ => panic!("unknown option {option}"),
+        }
+    }
+    let history = RecordedHistory::read_with(text, read_options, &layout)?;
+    let report = history.check(model, Budget::default());
+    Ok((history, report))
+}
+
+/// Returns a word for each verdict: on linearizability, mutual exclusion and token order.
+#[track_caller]
+fn verdicts(text: &str, options: &str) -> String {
+    let (_, report) = try_judge(text, options).expect(text);
+    let words = report.verdicts.iter().map(|(_, verdict)| match verdict {
+        Verdict::Held => "held",
+        Verdict::Broken { .. } => "broken",
+        Verdict::Unknown { .. } => "unknown",
+        Verdict::NotExercised { .. } => "not-exercised",
+    });
+    Vec::from_iter(words).join(" ")
+}
+
+/// Returns the reasons and the notes, or the error.
+fn explanation(text: &str, options: &str) -> String {
+    match try_judge(text, options) {
+        Ok((history, report)) => format!("{:?} {:?}", report.verdicts, history.notes()),
+        Err(error) => error.to_string(),
+    }
 }
 
 #[track_caller]

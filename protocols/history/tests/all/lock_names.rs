@@ -1,0 +1,88 @@
+//! A violation never rests on ignoring a field that could name the lock.
+
+use crate::{assert_mentions, explanation, verdicts};
+
+/// Two clients are granted the locks `north` and `other`, in each format that can ignore a field.
+fn histories(other: &str) -> Vec<(String, &'static str)> {
+    let both = |template: &str| {
+        let row = |client: usize, name: &str| {
+            let row = template.replace("NAME", name).replace("CLIENT", &client.to_string());
+            row.replace("TIME", &(client + 1).to_string()) + "\n"
+        };
+        row(0, "north") + &row(1, other)
+    };
+    let edn = |fields: &str| {
+        let event = |kind| format!("{{:type :{kind} :f :lock :process CLIENT {fields}}}");
+        both(&format!("{}\n{}", event("invoke"), event("ok")))
+    };
+    vec![
+        (format!("client,op,start,end,ok,job\n{}", both("CLIENT,lock,TIME,TIME,t,NAME")), "job"),
+        (
+            both(
+                r#"{"client":CLIENT,"op":"lock","start":TIME,"end":TIME,"ok":true,"on":{"id":"NAME","ms":TIME}}"#,
+            ),
+            "on.id",
+        ),
+        (
+            format!(
+                "client,op,start,end,ok,lock,namespace\n{}",
+                both("CLIENT,lock,TIME,TIME,t,x,NAME")
+            ),
+            "namespace",
+        ),
+        (edn(":value \"NAME\""), "value"),
+        (edn(":value :NAME"), "value"),
+        (edn(":value {:lock \"NAME\"}"), "value.lock"),
+        (edn(":resource \"NAME\""), "resource"),
+        (
+            both(
+                r#"{"ClientId":CLIENT,"Input":"lock","Call":TIME,"Output":true,"Return":TIME,"Metadata":"NAME"}"#,
+            ),
+            "Metadata",
+        ),
+    ]
+}
+
+#[test]
+fn a_field_that_would_remove_the_violation_is_named() {
+    for (text, field) in histories("south") {
+        assert_eq!(verdicts(&text, ""), "unknown unknown", "{text}");
+        assert_mentions(&explanation(&text, ""), &[&format!("`--column lock={field}`")]);
+        assert_eq!(verdicts(&text, &format!("column lock={field}")), "held", "{text}");
+        assert_eq!(verdicts(&text, &format!("column ignore={field}")), "broken broken", "{text}");
+    }
+}
+
+#[test]
+fn a_field_with_equal_values_excuses_nothing() {
+    for (text, field) in histories("north") {
+        assert_eq!(verdicts(&text, ""), "broken broken", "{text}");
+        assert_eq!(verdicts(&text, &format!("column lock={field}")), "broken broken", "{text}");
+    }
+}
+
+#[test]
+fn a_violation_stands_if_the_field_cannot_explain_it() {
+    let log = |field: &str, [a, b, c, d]: [&str; 4]| {
+        format!(
+            "time,client,event,{field}\n1,a,acquired,{a}\n2,b,acquired,{b}\n3,a,released,{c}\n4,b,released,{d}"
+        )
+    };
+    let by_client = ["p", "q", "p", "q"];
+    assert_eq!(verdicts(&log("job", by_client), ""), "unknown unknown");
+    assert_eq!(verdicts(&log("job", ["p", "q", "", ""]), ""), "unknown unknown");
+    assert_eq!(verdicts(&log("trace_id", by_client), ""), "broken broken");
+    assert_eq!(verdicts(&log("job", ["1", "2", "3", "4"]), ""), "broken broken");
+    let third = log("job", by_client) + "\n2.5,c,acquired,p";
+    assert_eq!(verdicts(&third, ""), "broken broken");
+    assert_mentions(&explanation(&third, ""), &["a and c both held p"]);
+}
+
+#[test]
+fn a_name_can_have_several_columns() {
+    let text = "time,client,event,area,job\n1,a,acquired,x,p\n2,b,acquired,x,q\n3,c,acquired,y,p\n\
+                4,d,acquired,x,p\n5,a,released,x,p";
+    let found = explanation(text, "column lock=area; column lock=job");
+    assert_mentions(&found, &["a and d both held x/p"]);
+    assert!(!found.contains("overlaps:"), "{found}");
+}
