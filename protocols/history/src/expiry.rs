@@ -11,7 +11,6 @@ use locklab_core::id::{LockId, Token};
 use locklab_core::spec::linearizable::{
     LockAction, OperationOutcome, SourceEvent, SourceOperation,
 };
-use std::collections::BTreeMap;
 
 /// The changes that leases make to the checker's history.
 #[derive(Debug, Default)]
@@ -59,6 +58,8 @@ struct Scan<'a> {
     details: &'a [Detail],
     terms: Terms,
     has_tokens: bool,
+    /// The return of every grant and successful renewal, in order.
+    confirmations: Vec<(LockId, i128)>,
     found: Expiries,
     held: Option<Held>,
     /// The number of releases that the client still owes for holds that the checker does not see.
@@ -68,14 +69,13 @@ struct Scan<'a> {
 
 impl Expiries {
     pub(crate) fn find(operations: &[SourceOperation], details: &[Detail], terms: Terms) -> Self {
-        // An expiry after the last grant or renewal of its lock would change nothing.
-        let mut last_times: BTreeMap<LockId, i128> = BTreeMap::new();
-        for operation in
-            operations.iter().filter(|it| succeeded(it) && it.action != LockAction::Release)
-        {
-            let last = last_times.entry(operation.lock).or_insert(i128::MIN);
-            *last = returned(operation).max(*last);
-        }
+        let confirms = |(it, detail): &(&SourceOperation, &Detail)| {
+            succeeded(it) && (it.action.acquires() || detail.kind == Kind::Renewal)
+        };
+        let confirmations = operations.iter().zip(details).filter(confirms);
+        let mut confirmations =
+            Vec::from_iter(confirmations.map(|(it, _)| (it.lock, returned(it))));
+        confirmations.sort_unstable();
         let has_tokens = operations.iter().any(|it| token(it).is_some());
         let found = Self::default();
         let mut scan = Scan {
@@ -83,6 +83,7 @@ impl Expiries {
             details,
             terms,
             has_tokens,
+            confirmations,
             found,
             held: None,
             owed: 0,
@@ -96,9 +97,9 @@ impl Expiries {
             }
             let Some(held) = scan.held else { return };
             let confirmed = &operations[held.confirmed];
-            let end = last_times[&confirmed.lock];
-            if returned(confirmed) < end {
-                scan.expire_by(end, true);
+            // An expiry after the last grant of its lock would change nothing.
+            if let [_, .., (_, last)] = *scan.confirmations_until(held, i128::MAX) {
+                scan.expire_by(last, true);
             }
             let earliest = held.expiry.or(terms.is_leased.then(|| returned(confirmed)));
             scan.close(earliest.unwrap_or(i128::MAX));
@@ -120,7 +121,12 @@ impl Scan<'_> {
             Kind::Remark => {}
             Kind::Renewal if succeeded(operation) => self.renew(index, is_first),
             Kind::Renewal => self.owed += usize::from(is_first),
-            Kind::Loss => self.may_end(index, is_first),
+            Kind::Loss => {
+                if self.is_overtaken(operation.call.time) {
+                    self.expire_by(operation.call.time, true);
+                }
+                self.may_end(index, is_first);
+            }
             _ if is_expiry && detail.is_event => self.may_end(index, is_first),
             _ if is_expiry => {
                 self.expire_by(operation.call.time - 1, false);
@@ -137,6 +143,20 @@ impl Scan<'_> {
             }
             _ => self.last_release = None,
         }
+    }
+
+    /// Returns the confirmations on a hold's lock, from its own last one until `time`.
+    fn confirmations_until(&self, held: Held, time: i128) -> &[(LockId, i128)] {
+        let own = &self.operations[held.confirmed];
+        let start = self.confirmations.partition_point(|it| *it < (own.lock, returned(own)));
+        let rest = &self.confirmations[start..];
+        &rest[..rest.partition_point(|it| *it <= (own.lock, time))]
+    }
+
+    /// Returns true if another client had the lock after this one's last confirmation and before
+    /// `time`.
+    fn is_overtaken(&self, time: i128) -> bool {
+        self.held.is_some_and(|held| self.confirmations_until(held, time - 1).len() > 1)
     }
 
     fn grant(&mut self, index: usize) {
@@ -204,7 +224,11 @@ impl Scan<'_> {
         let failed = operation.outcome == OperationOutcome::Fail;
         match failed {
             true => self.expire_by(returned(operation), true),
-            false => self.expire_by(operation.call.time - 1, false),
+            // Unlike a call's outcome, `released` does not show that the lease still ran.
+            false => {
+                let guesses = detail.is_event && self.is_overtaken(operation.call.time);
+                self.expire_by(operation.call.time - 1, guesses);
+            }
         }
         match &mut self.held {
             Some(_) if failed => {}
@@ -229,6 +253,10 @@ impl Scan<'_> {
         let guess = (guesses && self.terms.is_leased).then(|| returned(&confirmed));
         let Some(expiry) = held.expiry.or(guess).filter(|expiry| *expiry <= time) else { return };
         self.found.has_guess |= held.expiry.is_none();
+        // An expiry at the instant of its grant would make the checker search for their order.
+        let is_alone = self.confirmations_until(held, expiry).len() == 1;
+        let expiry =
+            expiry + i128::from(expiry == returned(&confirmed) && is_alone && expiry < time);
         let call = SourceEvent { time: expiry, ..confirmed.call };
         self.found.added.push(SourceOperation {
             action: LockAction::LeaseEnded,

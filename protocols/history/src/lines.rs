@@ -7,6 +7,7 @@ use crate::columns::{Columns, Field, is_among};
 use crate::messages::{EventPattern, interpret};
 use crate::reading::Reading;
 use crate::rows::Rows;
+use crate::words::Verb;
 use chrono::Month;
 use locklab_core::spec::linearizable::{SourceError, SourceHistory};
 use std::collections::BTreeSet;
@@ -38,7 +39,8 @@ pub(crate) fn parse(text: &str, reading: &mut Reading<'_>) -> Result<SourceHisto
         if !parts.client.is_empty() && prefixes.len() < 2 {
             prefixes.insert(parts.client);
         }
-        let Some(found) = interpret(parts.message, &reading.layout.events) else {
+        let found = interpret(parts.message, &reading.layout.events);
+        let Some(found) = found.filter(|it| it.meaning.verb != Verb::Nothing) else {
             rows.skip(line, text);
             continue;
         };

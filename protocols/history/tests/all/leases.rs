@@ -67,10 +67,13 @@ fn events_show_who_acted_as_the_holder() {
         events,
         &[
             ("0 a acquired, 5 a released, 5 b acquired", "", "held held"),
-            ("0 a acquired, 31 b acquired, 42 a released", "", "broken broken"),
+            ("0 a acquired, 31 b acquired, 42 a released", "", "unknown broken"),
             ("0 a acquired, 31 b acquired, 42 a released", "lease 30s", "held broken"),
             ("0 a acquired, 31 b acquired, 42 a lost", "lease 30s", "held broken"),
             ("0 a acquired, 31 b acquired, 42 a holding", "lease 30s", "held broken"),
+            ("0 a acquired, 31 b acquired, 42 a lost", "", "unknown broken"),
+            ("0 a acquired, 31 b acquired, 42 a released", "lease 1m", "broken broken"),
+            ("0 a acquired, 0 b acquired", "", "unknown unknown"),
             ("0 a acquired, 30 a lost, 31 b acquired", "", "held held"),
             ("0 a acquired, 30 a lost, 30 a released, 31 b acquired", "", "held held"),
             ("0 a acquired, 30 a lost, 31 b acquired, 42 a released", "", "held unknown"),
@@ -93,7 +96,7 @@ fn events_show_who_acted_as_the_holder() {
             ),
             // The log starts during a hold.
             ("1 a renewed, 2 a released, 3 b acquired", "", "held held"),
-            ("1 a renewed, 2 b acquired, 3 a released", "", "broken broken"),
+            ("1 a renewed, 2 b acquired, 3 a released", "", "unknown broken"),
             ("2 a released, 3 b acquired", "", "held held"),
             ("1 b acquired, 2 a released, 3 b released", "", "held unknown"),
             // A request and its result are separate events.
@@ -105,9 +108,9 @@ fn events_show_who_acted_as_the_holder() {
             (
                 "0 a acquire, 1 a acquired, 2 b acquire, 3 b acquired, 4 a release, 5 a released",
                 "",
-                "broken broken",
+                "unknown broken",
             ),
-            ("0 a acquire, 2 b acquire, 3 a release", "", "broken broken"),
+            ("0 a acquire, 2 b acquire, 3 a release", "", "unknown broken"),
             (
                 "0 a LockAcquired, 1 b acquire_failed, 1 b busy, 2 a lease.extended, 3 a unlocked, 4 b became_leader",
                 "",
@@ -140,7 +143,7 @@ fn events_show_who_acted_as_the_holder() {
 #[test]
 fn the_status_may_name_the_event() {
     for (header, noun) in [("status", ""), ("type,status", "lock,")] {
-        for (released, expected) in [(2, "held held"), (4, "broken broken")] {
+        for (released, expected) in [(2, "held held"), (4, "unknown broken")] {
             let text = format!(
                 "time,client,{header}\n1,a,{noun}acquired\n{released},a,{noun}released\n3,b,{noun}acquired"
             );
@@ -186,11 +189,13 @@ fn skew_separates_certain_overlaps_from_possible_ones() {
     assert_verdicts(
         events,
         &[
-            (overlap, "skew 900ms", "broken broken"),
+            (overlap, "skew 900ms", "unknown broken"),
+            (overlap, "lease 1m; skew 900ms", "broken broken"),
             (overlap, "skew 1s", "unknown unknown"),
             (gap, "skew 1s", "held held"),
             (gap, "skew 1100ms", "held unknown"),
-            (brief, "skew 4s", "broken broken"),
+            (brief, "skew 4s", "unknown broken"),
+            (brief, "lease 1m; skew 4s", "broken broken"),
             (brief, "skew 6s", "unknown unknown"),
             (
                 "0 a acquired, 1 a released, 1 a acquired, 2 a released, 9 b acquired",

@@ -71,10 +71,10 @@ fn a_violation_stands_if_the_field_cannot_explain_it() {
     let by_client = ["p", "q", "p", "q"];
     assert_eq!(verdicts(&log("job", by_client), ""), "unknown unknown");
     assert_eq!(verdicts(&log("job", ["p", "q", "", ""]), ""), "unknown unknown");
-    assert_eq!(verdicts(&log("trace_id", by_client), ""), "broken broken");
-    assert_eq!(verdicts(&log("job", ["1", "2", "3", "4"]), ""), "broken broken");
+    assert_eq!(verdicts(&log("trace_id", by_client), ""), "unknown broken");
+    assert_eq!(verdicts(&log("job", ["1", "2", "3", "4"]), ""), "unknown broken");
     let third = log("job", by_client) + "\n2.5,c,acquired,p";
-    assert_eq!(verdicts(&third, ""), "broken broken");
+    assert_eq!(verdicts(&third, ""), "unknown broken");
     assert_mentions(&explanation(&third, ""), &["a and c both held p"]);
 }
 

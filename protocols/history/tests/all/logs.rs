@@ -72,7 +72,7 @@ fn the_client_and_the_time_are_found_in_common_layouts() {
             rows.map(line).collect::<String>()
         };
         assert_eq!(verdicts(&log(["01", "02", "03"]), options), "held held", "{template}");
-        assert_eq!(verdicts(&log(["01", "03", "02"]), options), "broken broken", "{template}");
+        assert_eq!(verdicts(&log(["01", "03", "02"]), options), "unknown broken", "{template}");
     }
 }
 
