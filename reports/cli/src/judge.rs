@@ -149,7 +149,12 @@ impl Judge {
             );
         }
         if let Some(page) = page {
-            let about: Vec<&str> = summary.iter().map(String::as_str).collect();
+            // The page lists only violations, and would otherwise read as a pass.
+            let unknown = Vec::from_iter(report.verdicts.iter().filter_map(|(guarantee, it)| {
+                let Verdict::Unknown { reason } = it else { return None };
+                Some(format!("{} is unknown: {}", guarantee.name(), visible(reason)))
+            }));
+            let about: Vec<&str> = summary.iter().chain(&unknown).map(String::as_str).collect();
             let text = html::run(&self.timeline(&history, &report), "recorded", &about, None);
             page.write(|file| file.write_all(text.as_bytes()));
         }

@@ -82,7 +82,7 @@ fn judge_applies_the_lease_the_skew_and_the_words_of_events() {
     let log = "time,client,event\n10:00:00,a,acquired\n10:00:31,b,won\n10:00:42,a,released\n";
     let silent = log.replace("10:00:42,a", "10:00:42,b");
     for (text, options, code, message) in [
-        (log, "--lease 30s", 1, "for 11.000 s"),
+        (log, "--lease 30s", 1, "a and b both held the lock"),
         (log, "--lease 30s --skew 12s", 3, "clocks differ by at most 12.000 s"),
         (&silent, "--lease 30s", 3, "may both have held"),
         (&silent, "--lease 1m", 1, "no lease had expired"),
