@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Checks the proofs with z3: the fencing theorem, and that the reference locks issue increasing tokens.
+# With --exhaustive, it also tries every generated weakening of Raft's rules.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
@@ -12,10 +13,18 @@ PATH=$tools/bin:$PATH
 
 # Each query of this proof is preceded by its expected result.
 proof=models/proofs/fencing.smt2
-results=$(z3 -T:30 "$proof")
+results=$(z3 rlimit=50000000 "$proof")
 echo "$results"
 expected=$(sed -n 's/^(echo "\(expect \([a-z]*\): .*\)")$/\1\n\2/p' "$proof")
 [ -n "$expected" ]
 diff <(echo "$expected") <(echo "$results")
 
-models/proofs/prove.py
+report=$(mktemp)
+trap 'rm -f "$report"' EXIT
+python3 -B models/proofs/prove.py "$@" | tee "$report"
+
+page=docs/explanation/proofs.md
+# shellcheck disable=SC2016 # The backticks are Markdown.
+sed -n 's/^\([a-z-]*\): assumes that \(.*\)/| `\1` | \2 |/p' "$report" | while read -r row; do
+    grep --quiet --ignore-case --fixed-strings "$row" "$page" || { echo "$page lacks the axiom $row" >&2; exit 1; }
+done

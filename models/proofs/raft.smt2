@@ -3,11 +3,14 @@
 
 ;;; The system
 
-; Any two majorities have a server in common.
-(declare-fun common (Servers Servers) Server)
-(assert (forall ((p Servers) (q Servers))
-  (! (=> (and (is-majority p) (is-majority q)) (and (member (common p q) p) (member (common p q) q)))
-     :pattern ((is-majority p) (is-majority q)))))
+; What the lock table does to one lock when it applies an entry of a log. Nothing here says which
+; token it issues: that must follow from the rules.
+(declare-sort Request 0)
+(declare-sort Outcome 0)
+(declare-fun outcome (Log Index) Outcome)
+(declare-fun is-grant (Outcome) Bool)           ; it grants the lock,
+(declare-fun grantee (Outcome) Request)         ; to this request,
+(declare-fun token (Outcome) Int)               ; with this token
 
 (declare-sort World 0)
 (declare-fun server (World Server) State)
@@ -15,7 +18,7 @@
 
 ; History variables. They record what has happened, and no rule reads them.
 (declare-fun decided (World) Index)             ; the one committed log, which only grows: its length,
-(declare-fun decision (World Index) Int)        ; and its commands
+(declare-fun decision (World Index) Outcome)    ; and the outcomes of its entries
 (declare-fun ballot (World Server Int Server) Bool)  ; a server has voted in a term for a candidate
 (declare-fun elected (World Int) Bool)          ; a term has had a leader,
 (declare-fun winner (World Int) Server)         ; which was this server,
@@ -71,7 +74,7 @@
        (= (decided next) (larger (decided now) (commit after)))
        (= (frontier next) (ite (< (decided now) (commit after)) (source next self) (frontier now)))
        (forall ((i Index))
-         (= (decision next i) (ite (<= i (decided now)) (decision now i) (command-at (log after) i))))
+         (= (decision next i) (ite (<= i (decided now)) (decision now i) (outcome (log after) i))))
        (forall ((v Server) (t Int) (c Server))
          (= (ballot next v t c)
             (or (ballot now v t c)
@@ -94,6 +97,42 @@
          (! (and (=> (and (wins (term after)) (elects q)) (elects (electors next (term after))))
                  (=> (and (counts (term after)) (confirms q)) (confirms (ackers next (term after)))))
             :pattern ((is-majority q))))))
+
+;;; Grants
+
+; Every server that applies an entry issues its grant, and does so again after a restart. The
+; history records all of these, so the theorem fails if two servers disagree about an entry.
+(declare-const installs Bool)                   ; the step installs a snapshot, and applies no entry
+(define-fun applies ((i Index)) Bool (and (not installs) (< (commit before) i) (<= i (commit after))))
+(define-fun grants-at ((i Index)) Bool (and (applies i) (is-grant (outcome (log after) i))))
+(define-fun token-at ((i Index)) Int (token (outcome (log after) i)))
+(define-fun issues ((r Request) (t Int)) Bool
+  (exists ((i Index)) (and (grants-at i) (= (grantee (outcome (log after) i)) r) (= (token-at i) t))))
+(set-info :include (history.smt2))
+
+;;; Assumptions
+
+(declare-fun common (Servers Servers) Server)
+(assert (! (forall ((p Servers) (q Servers))
+             (! (=> (and (is-majority p) (is-majority q)) (and (member (common p q) p) (member (common p q) q)))
+                :pattern ((is-majority p) (is-majority q))))
+  :named |any two majorities have a server in common|))
+
+(assert (! (forall ((k Log) (l Log) (i Index))
+             (! (=> (and (< 0 i) (same-in k l 0 i)) (= (outcome k i) (outcome l i)))
+                :pattern ((outcome k i) (outcome l i))))
+  :named |the lock table is a function of the log|))
+
+(assert (! (=> (was leader) (not installs))
+  :named |a leader applies an entry in the step that commits it|))
+
+(assert (! (forall ((i Index)) (=> (grants-at i) (grants after (token-at i))))
+  :named |the rule for tokens sees every grant|))
+
+; The rule for tokens sees only the set of a step's tokens. If the step applies one entry, this
+; assumption is a tautology.
+(assert (! (forall ((i Index)) (=> (and (grants-at i) (applies (token-at i))) (= (token-at i) i)))
+  :named |a step that applies several entries does not give one the index of another|))
 
 ;;; The invariant
 
@@ -225,17 +264,13 @@
   (and (<= 0 (decided w) (top w (frontier w)))
        (forall ((t Int)) (<= (top w t) (decided w)))
        (forall ((t Int) (i Index))
-         (=> (and (< 0 i) (<= i (top w t))) (= (decision w i) (command-at (leader-log w t) i))))))
+         (! (=> (and (< 0 i) (<= i (top w t))) (= (decision w i) (outcome (leader-log w t) i)))
+            :pattern ((decision w i) (top w t))))))
 
-;;; The theorem
-
-; Every server applies a prefix of the one committed log, and a grant's token is its position
-; there. So all servers make the same grants in the same order, and a later one has a larger token.
-(define-fun theorem () Bool
-  (and (forall ((i Index))
-         (=> (and (< 0 i) (<= i (commit after))) (= (command-at (log after) i) (decision next i))))
-       (forall ((i Index)) (=> (grants after i) (and (< 0 i) (<= i (commit after) (decided next)))))))
-
+; The history has exactly the grants of the committed log, and a token is the index of its entry.
+(define-fun invariant.history ((w World)) Bool
+  (forall ((r Request) (i Index))
+    (= (granted w r i) (and (<= 1 i (decided w)) (is-grant (decision w i)) (= (grantee (decision w i)) r)))))
 
 ;;; The proof
 ;
@@ -332,52 +367,11 @@
 (set-info :prove (commits from committed one-leader growth leaders majorities))
 (set-info :prove (appends from committed one-leader growth leaders))
 (set-info :prove (decisions from committed growth majorities later-leaders))
-(set-info :prove (theorem from committed commits decisions))
 
-;;; The proof is not vacuous
-
-; This execution is possible: a is elected and grants the lock, crashes, and b does the same.
-(declare-fun a () Server)
-(declare-fun b () Server)
-(declare-fun message (Int) Message)
-(define-fun does ((n Server) (k Kind) (i Int) (t Int)) Bool
-  (and (= self n) (not crashes) (= (term after) t) (sent (message i) k)))
-(define-fun handles ((i Int)) Bool (= input (message i)))
-(set-info :execution (
-  (and (distinct a b) (forall ((q Servers)) (=> (is-majority q) (and (member a q) (member b q))))
-       (does a request-vote 1 1))
-  (and (handles 1) (does b vote 2 1))
-  (and (handles 2) (does a append 3 1) (= (last (log after)) 1))
-  (and (handles 3) (does b ack 4 1))
-  (and (handles 4) (= self a) (grants after 1) crashes)
-  (does b request-vote 5 2)
-  (and (handles 5) (does a vote 6 2))
-  (and (handles 6) (does b append 7 2) (= (last (log after)) 2))
-  (and (handles 7) (does a ack 8 2))
-  (and (handles 8) (= self b) (grants after 2))))
-
-; Without the election restriction, c is elected without the first grant, and repeats its token.
-(declare-fun c () Server)
-(set-info :counterexample (|a vote goes only to a candidate whose log is at least as up to date|
-  (and (distinct a b c) (does a request-vote 1 1))
-  (and (handles 1) (does b vote 2 1))
-  (and (handles 2) (does a append 3 1) (= (last (log after)) 1))
-  (and (handles 3) (does b ack 4 1))
-  (and (handles 4) (= self a) (grants after 1)
-       (forall ((q Servers)) (=> (is-majority q) (and (member b q) (or (member a q) (member c q))))))
-  (and (does c request-vote 5 2) (= (kind input) none))
-  (and (handles 5) (does b vote 6 2))
-  (and (handles 6) (does c append 7 2) (= (last (log after)) 1))
-  (and (handles 7) (does b ack 8 2))
-  (and (handles 8) (= self c) (grants after 1))))
-
-; In the proof, a log keeps all its entries, membership is fixed, and there are no reads or sessions.
-(set-info :unneeded (
-  |a snapshot replaces only committed entries|
-  |a server uses the latest configuration in its log|
-  |membership changes by one server, after a commit in this term and of the last change|
-  |a read waits for a broadcast that is sent after it arrives|
-  |a read is answered only after a majority has answered its broadcast|
-  |a leader reads only after a commit in its own term|
-  |a command that is in the log twice keeps its first answer|
-  |a session's id is the index of the newly committed entry that opens it|))
+; A server applies only entries of the committed log, and the step that extends that log applies the new ones.
+(define-fun lemma.applied () Bool
+  (and (forall ((i Index)) (=> (applies i) (and (< 0 i) (= (outcome (log after) i) (decision next i)))))
+       (=> (< (decided now) (commit after)) (and (was leader) (<= (commit before) (decided now))))))
+(set-info :prove (applied from committed appends commits decisions))
+(set-info :prove (history from applied decisions))
+(set-info :prove (theorem from history))

@@ -3,19 +3,13 @@
 
 ;;; The system
 
-; The lock has a guard, and an attempt that wants the lock involves all its guards.
-(declare-fun some-guard () Server)
-(assert (guards some-guard))
-(assert (forall ((p Server) (a Attempt))
-  (! (=> (and (guards p) (wants a)) (takes-part p a)) :pattern ((guards p) (wants a)))))
-
 (declare-sort World 0)
 (declare-fun server (World Server) State)
 (declare-fun disk (World Server) Disk)          ; what a power failure would leave
 (declare-fun network (World Message) Bool)      ; never shrinks: any message may be lost, late or repeated
 
 ; History variables. They record what has happened, and no rule reads them.
-(declare-fun decided (World Attempt) Bool)      ; the coordinator has committed it, which grants the lock
+(declare-fun decided (World Attempt) Bool)      ; the coordinator has committed it,
 (declare-fun final (World Attempt) Int)         ; with this token
 (declare-fun promised (World Server Attempt) Bool)   ; the participant has prepared it,
 (declare-fun proposal (World Server Attempt) Int)    ; first with this token,
@@ -35,7 +29,8 @@
 
 (define-fun initial () Bool
   (and (forall ((n Server))
-         (and (is-idle (server now n)) (is-empty (disk now n)) (= (data (server now n)) (disk now n))))
+         (and (is-idle (server now n)) (is-empty (disk now n)) (= (counter (disk now n)) 0)
+              (= (data (server now n)) (disk now n))))
        (forall ((m Message)) (not (network now m)))
        (forall ((a Attempt)) (not (or (decided now a) (aborted now a))))
        (forall ((p Server) (a Attempt)) (not (or (promised now p a) (done now p a) (refused now p a))))))
@@ -44,7 +39,7 @@
 
 (define-fun step () Bool
   (and (ite crashes
-            (and (= (kind input) start) (<= (latest (server now self)) (attempt input)) (is-idle before)
+            (and (= (kind input) start) (is-idle before)
                  (or (= old (disk now self)) (= old (data (server now self)))))
             (and (= before (server now self)) (distinct (kind input) start)
                  (or (is-local (kind input)) (and (network now input) (= (to input) self)))))
@@ -66,6 +61,30 @@
               (= (done next p a) (or (done now p a) (and (= p self) (commits a))))
               (= (refused next p a)
                  (or (refused now p a) (and (= p self) (renounces a) (not (promised now p a)))))))))
+
+;;; Assumptions
+
+(declare-fun some-guard () Server)
+(assert (! (guards some-guard)
+  :named |a lock has at least one guard|))
+
+(assert (! (forall ((p Server) (a Attempt))
+             (! (=> (and (guards p) (wants a)) (takes-part p a)) :pattern ((guards p) (wants a))))
+  :named |an attempt involves every guard of its locks|))
+
+; An attempt's number begins with its coordinator's incarnation number, which `start` delivers.
+(assert (! (=> crashes (<= (latest (server now self)) (attempt input)))
+  :named |a coordinator's incarnation number increases with every restart|))
+
+;;; Grants
+
+; An attempt is granted when its coordinator commits it. Every announcement of a commit counts too.
+(define-sort Request () Attempt)
+(define-fun issues ((a Attempt) (t Int)) Bool
+  (and (wants a)
+       (or (and (decides a) (= (token new a) t))
+           (exists ((m Message)) (and (sent m commit) (= (attempt m) a) (= (token-of m) t))))))
+(set-info :include (history.smt2))
 
 ;;; The invariant
 
@@ -154,12 +173,13 @@
          (=> (and (is-open w p a) (not (decided w a)) (decided w b) (wants b))
              (< (final w b) (proposal w p a))))))
 
-;;; The theorem
+(define-fun invariant.positive ((w World)) Bool
+  (and (forall ((n Server)) (and (<= 0 (counter (data (server w n)))) (<= 0 (counter (disk w n)))))
+       (forall ((p Server) (a Attempt)) (=> (and (guards p) (wants a) (promised w p a)) (< 0 (proposal w p a))))))
 
-; A commit grants the lock with a larger token than every earlier commit.
-(define-fun theorem () Bool
-  (forall ((a Attempt) (b Attempt))
-    (=> (and (decides a) (wants a) (decided now b) (wants b)) (< (final now b) (final next a)))))
+; The history has exactly the commits.
+(define-fun invariant.history ((w World)) Bool
+  (forall ((a Attempt) (t Int)) (= (granted w a t) (and (decided w a) (wants a) (= (final w a) t)))))
 
 ;;; The proof
 ;
@@ -199,46 +219,14 @@
 (set-info :prove (messages from start stability decision attempts log record aborts))
 (set-info :prove (tallies from messages))
 (set-info :prove (tokens from start decision attempts aborts))
-(set-info :prove (theorem from decision attempts tokens))
+(set-info :prove (positive from))
+(set-info :prove (history from decision messages))
 
-;;; The proof is not vacuous
-
-; This execution is possible: a grant, a crash of both servers, an expiry, and a second grant.
-(declare-fun c () Server)
-(declare-fun p () Server)
-(declare-fun message (Int) Message)
-(define-fun does ((n Server) (k Kind) (i Int) (a Attempt)) Bool
-  (and (= self n) (not crashes) (sent (message i) k) (= (attempt (message i)) a)))
-(define-fun handles ((i Int)) Bool (= input (message i)))
-(set-info :members (Server c p))                ; a small instance, which z3 can search
-(set-info :members (Attempt 0 1 2))
-(define-fun is-small () Bool
-  (and (distinct c p) (= some-guard p) (not (guards c))
-       (forall ((a Attempt)) (and (= (coordinator a) c) (wants a) (not (takes-part c a))))
-       (forall ((m Message)) (and (<= 0 (floor m) (attempt m) 2) (or (= (to m) c) (= (to m) p))))
-       (forall ((s State)) (<= 0 (latest s) 2))))
-(set-info :execution (
-  (and is-small (does c prepare 1 1) (voting after 1))
-  (and (handles 1) (does p yes 2 1))
-  (and (handles 2) (does c commit 3 1) (decides 1) (= (token new 1) 1))
-  (and (handles 3) (does p ack 4 1) (holds new 1))
-  (and (= self c) crashes)
-  (and (= self p) crashes)
-  (and (= self p) (= (kind input) expiry) (not (holds new 1)))
-  (and (does c prepare 5 2) (voting after 2))
-  (and (handles 5) (does p yes 6 2))
-  (and (handles 6) (does c commit 7 2) (decides 2) (= (token new 2) 2))))
-
-; Without this rule, a token repeats.
-(set-info :counterexample (|a participant syncs that it has prepared before it votes|
-  (and is-small (does c prepare 1 1) (does c prepare 2 2) (voting after 1) (voting after 2))
-  (and (handles 1) (does p yes 3 1))
-  (and (= self p) crashes)
-  (and (handles 2) (does p yes 4 2))
-  (and (handles 3) (= self c) (decides 1))
-  (and (handles 4) (= self c) (decides 2))))
-
-; Tokens increase without these rules.
-(set-info :unneeded (
-  |a restarted server syncs what it has recovered|
-  |a lock is held from its commit until its own release or the end of its lease|))
+; A step commits at most one attempt for the lock, with a larger token than every earlier commit.
+(define-fun lemma.order () Bool
+  (and (forall ((a Attempt)) (=> (and (decides a) (wants a)) (< 0 (final next a))))
+       (forall ((a Attempt) (b Attempt))
+         (=> (and (decides a) (wants a) (decided next b) (wants b) (distinct a b))
+             (and (decided now b) (< (final next b) (final next a)))))))
+(set-info :prove (order from decision attempts tokens positive))
+(set-info :prove (theorem from decision order history))
