@@ -11,12 +11,15 @@ the checks:
 
   (set-info :include (FILE NAME ...))             another file, or only these definitions from it
   (set-info :prove (GOAL from FACT ...))          the next goal, and the invariants and lemmas it uses
-  (set-info :execution (STEP ...))                an execution that must be possible, as a formula per step
-  (set-info :weakening (NAME OLD NEW))            a change to the rules with which the proof must fail
+  (set-info :choice (FACT REASON))                a fact that needs no proof, because it only chooses
+                                                  values for constants that nothing else constrains
+  (set-info :execution (NAME STEP ...))           an execution that must be possible, as a formula per step
+  (set-info :weakening (NAME OLD NEW))            a change to rules or assumptions with which the proof must fail
   (set-info :counterexample (NAME STEP ...))      an execution that violates the theorem, given a
                                                   weakening or a rule to remove
   (set-info :members (SORT TERM ...))             the only members of a sort in those executions
   (set-info :instance DEFINITION)                 the meaning of a declared name in those executions
+  (set-info :per-step (FUNCTION ...))             functions whose meaning differs between their steps
   (set-info :unneeded (RULE ...))                 the rules without which the proof still succeeds
   (set-info :tolerated (RULE (OLD NEW) ...))      the generated weakenings with which it still succeeds
 
@@ -73,6 +76,7 @@ class Proof:
         commands = rules + proof + tests
         self.annotations = [command for command in commands if command[0] == "set-info"]
         self.commands = [command for command in commands if command[0] not in ("set-info", "assert")]
+        self.choices = {str(name): str(reason) for name, reason in self.annotated(":choice")}
         self.definitions = {str(command[1]): command for command in commands if command[0] == "define-fun"}
 
     def annotated(self, key: str) -> list[list[Term]]:
@@ -96,7 +100,7 @@ class Proof:
             for fact in [*map(self.goal_named, used), name]:
                 if fact in invariants:
                     facts += [f"({fact} now)"] + [f"({fact} next)"] * (fact in proved)
-                elif fact in proved:
+                elif fact in proved or fact in self.choices:
                     facts.append(fact)
                 elif fact != name:
                     raise ProofError(f"`{name}` uses `{fact}` before it is proved")
@@ -159,7 +163,7 @@ class Proof:
 
     def require_weaker(self, changed: dict[str, Term]) -> None:
         for rule, formula in changed.items():
-            if not self.is_valid(["=>", self.rules[rule], formula], self.commands):
+            if not self.is_valid(["=>", self.formulas({})[rule], formula], self.commands):
                 raise ProofError(f"z3 does not prove that this is weaker than {rule}: {show(formula)}")
 
     def change_named(self, wanted: Term) -> dict[str, Term]:
@@ -168,8 +172,9 @@ class Proof:
             return {wanted: "true"}
         for name, old, new in self.annotated(":weakening"):
             if name == wanted:
-                rewritten = {rule: self.weakener.rewrite(it, old, new) for rule, it in self.rules.items()}
-                if changed := {rule: it for rule, it in rewritten.items() if it != self.rules[rule]}:
+                formulas = self.formulas({})
+                rewritten = {rule: self.weakener.rewrite(it, old, new) for rule, it in formulas.items()}
+                if changed := {rule: it for rule, it in rewritten.items() if it != formulas[rule]}:
                     return changed
                 raise ProofError(f"the weakening {name} matches no rule")
         raise ProofError(f"{wanted} is neither a rule nor a weakening")
@@ -205,6 +210,7 @@ class Proof:
         query: list[str] = []
         local: list[Term] = []
         members = {str(sort): terms for sort, *terms in self.annotated(":members")}
+        per_step = [name for names in self.annotated(":per-step") for name in names]
         instance = {str(definition[1]): definition for definition in self.annotated(":instance")}
         commands = [instance.get(str(command[1]), command) for command in self.commands]
         # An assumption that the instance satisfies by itself would only slow the search down.
@@ -212,7 +218,7 @@ class Proof:
         for declared, command in zip(self.commands, commands, strict=True):
             if command[1] == "granted":
                 local += parse(UNROLLED_HISTORY)
-            elif declared[0] in ("declare-const", "define-fun"):
+            elif declared[0] in ("declare-const", "define-fun") or declared[1] in per_step:
                 local.append(instantiate(command, members))
             else:
                 query.append(show(command))
@@ -227,10 +233,10 @@ class Proof:
         return solve("\n".join([*dict.fromkeys(query), "(check-sat)"]), SEARCHING)[0] == "sat"
 
     def check_executions(self) -> Iterator[str]:
-        for steps in self.annotated(":execution"):
+        for name, *steps in self.annotated(":execution"):
             if not self.is_possible(steps, {}):
-                raise ProofError("z3 does not find the execution with a second grant after a crash")
-            yield f"a second grant after a crash is possible ({len(steps)} steps)"
+                raise ProofError(f"z3 does not find the execution with {name}")
+            yield f"{str(name).strip('|')} is possible ({len(steps)} steps)"
         for name, *steps, last in self.annotated(":counterexample"):
             cause = f"without the rule {name}" if name in list(self.rules) else f"if {str(name).strip('|')}"
             if not self.is_possible([*steps, ["and", last, ["not", "theorem"]]], self.change_named(name)):
@@ -240,7 +246,7 @@ class Proof:
     def check(self, generate: bool) -> Iterator[str]:
         """Yields the result of each check."""
         yield self.check_induction()
-        yield from (f"assumes that {name.strip('|')}" for name in self.assumptions)
+        yield from (f"assumes that {name.strip('|')}" for name in [*self.assumptions, *self.choices.values()])
         yield self.check_removals()
         yield from self.check_listed_weakenings()
         yield self.check_generated_weakenings() if generate else "generated weakenings are skipped without --exhaustive"

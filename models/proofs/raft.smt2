@@ -1,5 +1,6 @@
 ; Raft issues increasing tokens, for any number of servers, terms, entries and messages.
-; Membership is fixed. The rules of a step are in `protocols/locks/consensus/raft/spec.smt2`.
+; Membership may change by one server at a time. The rules of a step are in
+; `protocols/locks/consensus/raft/spec.smt2`.
 
 ;;; The system
 
@@ -12,6 +13,16 @@
 (declare-fun grantee (Outcome) Request)         ; to this request,
 (declare-fun token (Outcome) Int)               ; with this token
 
+; Some commands are configurations. Command 0, at index 0 of every log, is the first.
+(declare-fun is-later-change (Int) Bool)
+(declare-fun is-quorum (Int Servers) Bool)      ; these servers are a majority of the configuration
+(declare-fun is-near (Int Int) Bool)            ; two configurations differ by at most one server
+(define-fun is-change ((l Log) (i Index)) Bool (or (= i 0) (is-later-change (command-at l i))))
+; Entry k is the latest configuration up to entry n.
+(define-fun is-latest ((l Log) (k Index) (n Index)) Bool
+  (and (<= 0 k n) (is-change l k)
+       (forall ((j Index)) (! (=> (and (< k j) (<= j n)) (not (is-change l j))) :pattern ((command-at l j))))))
+
 (declare-sort World 0)
 (declare-fun server (World Server) State)
 (declare-fun network (World Message) Bool)      ; never shrinks: any message may be lost, late or repeated
@@ -23,10 +34,17 @@
 (declare-fun elected (World Int) Bool)          ; a term has had a leader,
 (declare-fun winner (World Int) Server)         ; which was this server,
 (declare-fun electors (World Int) Servers)       ; by these votes,
+(declare-fun inherited (World Int) Index)       ; when its log had this length
+(declare-fun elected-under (World Int) Index)   ; and its latest configuration here,
 (declare-fun leader-log (World Int) Log)        ; with this log when it last led
 (declare-fun acked (World Server Int) Index)    ; how much of that log a server had in that term
-(declare-fun top (World Int) Index)             ; the last entry that the leader committed by counting
-(declare-fun ackers (World Int) Servers)         ; these servers
+(declare-fun dropped (World Int Index) Int)     ; the first later term whose leader lacks a term's entry, or 0
+(declare-fun tallied (World Int Index) Bool)    ; the leader of a term committed this entry by counting
+(declare-fun ackers (World Int Index) Servers)  ; these servers,
+(declare-fun tallied-under (World Int Index) Index)  ; a majority of the configuration at this index
+(declare-fun top (World Int) Index)             ; the last such entry
+(declare-fun base (World Int Index) Index)      ; the leader's commit index when it appended a configuration,
+(declare-fun parent (World Int Index) Index)    ; and the index of the configuration before it
 (declare-fun source (World Server) Int)         ; the term whose `top` covers a server's commit index
 (declare-fun relayed (World Int) Int)           ; the same for the leader of a term
 (declare-fun frontier (World) Int)              ; the same for `decided`
@@ -46,6 +64,7 @@
        (forall ((m Message)) (not (network now m)))
        (forall ((t Int)) (and (not (elected now t)) (= (top now t) 0)))
        (forall ((v Server) (t Int) (c Server)) (not (ballot now v t c)))
+       (forall ((t Int) (i Index)) (and (not (tallied now t i)) (= (dropped now t i) 0)))
        (forall ((v Server) (t Int)) (= (acked now v t) 0))))
 
 (define-fun restarted ((s State)) Bool
@@ -56,6 +75,11 @@
 (define-fun leads ((t Int)) Bool (and (= (role after) leader) (= t (term after))))
 (define-fun wins ((t Int)) Bool (and (leads t) (not (was leader))))
 (define-fun counts ((t Int)) Bool (and commits (was leader) (= t (term after))))
+(define-fun tallies ((t Int) (i Index)) Bool (and (counts t) (= i (commit after))))
+(define-fun creates ((t Int) (i Index)) Bool (and (leads t) (< (last (log before)) i)))
+(define-fun is-dropped ((w World) (t Int) (i Index) (u Int)) Bool (<= 1 (dropped w t i) u))
+(define-fun drops ((t Int) (i Index)) Bool
+  (and (wins (term after)) (< 0 t (term after)) (not (has (log after) i t)) (not (is-dropped now t i (term after)))))
 (define-fun larger ((i Int) (j Int)) Int (ite (< i j) j i))
 (define-fun agreed () Index                     ; how much of its leader's log the server knows that it has
   (ite (= (role after) leader) (last (log after))
@@ -91,11 +115,23 @@
               (= (leader-log next t) (ite (leads t) (log after) (leader-log now t)))
               (= (relayed next t) (ite (leads t) (source next self) (relayed now t)))
               (= (top next t) (ite (counts t) (commit after) (top now t)))
-              (or (wins t) (= (electors next t) (electors now t)))
-              (or (counts t) (= (ackers next t) (ackers now t)))))
+              (= (inherited next t) (ite (wins t) (last (log before)) (inherited now t)))
+              (= (elected-under next t) (ite (wins t) (changed-at before) (elected-under now t)))
+              (or (wins t) (= (electors next t) (electors now t)))))
+       (forall ((t Int) (i Index))
+         (! (= (dropped next t i) (ite (drops t i) (term after) (dropped now t i))) :pattern ((dropped next t i))))
+       (forall ((t Int) (i Index))
+         (! (and (= (tallied next t i) (or (tallied now t i) (tallies t i)))
+                 (= (tallied-under next t i) (ite (tallies t i) (changed-at before) (tallied-under now t i)))
+                 (or (tallies t i) (= (ackers next t i) (ackers now t i))))
+            :pattern ((tallied next t i))))
+       (forall ((t Int) (i Index))
+         (! (and (= (base next t i) (ite (creates t i) (commit before) (base now t i)))
+                 (= (parent next t i) (ite (creates t i) (changed-at before) (parent now t i))))
+            :pattern ((base next t i)) :pattern ((parent next t i))))
        (forall ((q Servers))
          (! (and (=> (and (wins (term after)) (elects q)) (elects (electors next (term after))))
-                 (=> (and (counts (term after)) (confirms q)) (confirms (ackers next (term after)))))
+                 (=> (and (counts (term after)) (confirms q)) (confirms (ackers next (term after) (commit after)))))
             :pattern ((is-majority q))))))
 
 ;;; Grants
@@ -113,10 +149,27 @@
 ;;; Assumptions
 
 (declare-fun common (Servers Servers) Server)
-(assert (! (forall ((p Servers) (q Servers))
-             (! (=> (and (is-majority p) (is-majority q)) (and (member (common p q) p) (member (common p q) q)))
-                :pattern ((is-majority p) (is-majority q))))
-  :named |any two majorities have a server in common|))
+(define-fun are-close ((c Int) (d Int)) Bool (or (= c d) (is-near c d) (is-near d c)))
+(assert (! (forall ((c Int) (d Int) (p Servers) (q Servers))
+             (! (=> (and (are-close c d) (is-quorum c p) (is-quorum d q))
+                    (and (member (common p q) p) (member (common p q) q)))
+                :pattern ((is-quorum c p) (is-quorum d q))))
+  :named |majorities of configurations that differ by at most one server intersect|))
+
+(define-fun configuration () Int (command-at (log before) (changed-at before)))
+(assert (! (and (is-latest (log before) (changed-at before) (last (log before)))
+                (forall ((q Servers)) (! (= (is-majority q) (is-quorum configuration q)) :pattern ((is-majority q)))))
+  :named |a server counts majorities in the latest configuration of its log|))
+
+; The specification has these conditions for the step that proposes a change. The proof needs them
+; for the step that appends it.
+(assert (! (forall ((k Index))
+             (! (=> (and (creates (term after) k) (<= k (last (log after))) (is-change (log after) k))
+                    (and (was leader) (is-near configuration (command-at (log after) k))
+                         (is-latest (log after) (changed-at before) (- k 1))
+                         (<= (changed-at before) (commit before)) (has (log before) (commit before) (term after))))
+                :pattern ((command-at (log after) k))))
+  :named |a change that a leader appends still satisfies the rule for membership|))
 
 (assert (! (forall ((k Log) (l Log) (i Index))
              (! (=> (and (< 0 i) (same-in k l 0 i)) (= (outcome k i) (outcome l i)))
@@ -134,244 +187,7 @@
 (assert (! (forall ((i Index)) (=> (and (grants-at i) (applies (token-at i))) (= (token-at i) i)))
   :named |a step that applies several entries does not give one the index of another|))
 
-;;; The invariant
-
-(define-fun log-of ((w World) (n Server)) Log (log (server w n)))
-(define-fun is-in ((w World) (n Server) (r Role) (t Int)) Bool
-  (and (= (role (server w n)) r) (= (term (server w n)) t)))
-(define-fun carries ((w World) (m Message) (k Kind)) Bool (and (network w m) (= (kind m) k)))
-
-; A server has one ballot in a term, and a leader has the ballots of a majority. So a term has one leader.
-(define-fun invariant.ballots ((w World)) Bool
-  (and (forall ((v Server) (t Int) (c Server))
-         (=> (ballot w v t c)
-             (and (distinct c nobody) (<= t (term (server w v))) (<= t (term (server w c)))
-                  (=> (= t (term (server w v))) (= (voted-for (server w v)) c)))))
-       (forall ((v Server) (t Int) (c Server) (d Server))
-         (=> (and (ballot w v t c) (ballot w v t d)) (= c d)))
-       (forall ((m Message)) (=> (carries w m vote) (ballot w (from m) (term-of m) (to m))))))
-
-(define-fun invariant.candidates ((w World)) Bool
-  (and (forall ((n Server) (v Server))
-         (=> (and (= (role (server w n)) candidate) (or (= v n) (counted (server w n) v)))
-             (ballot w v (term (server w n)) n)))
-       (forall ((n Server))
-         (and (<= 0 (term (server w n))) (=> (distinct (role (server w n)) follower) (< 0 (term (server w n))))))
-       (forall ((m Message))
-         (=> (carries w m request-vote)
-             (and (distinct (from m) nobody) (<= (term-of m) (term (server w (from m))))
-                  (=> (is-in w (from m) candidate (term-of m))
-                      (and (= (last (entries m)) (last (log-of w (from m))))
-                           (= (last-term (entries m)) (last-term (log-of w (from m)))))))))))
-
-(define-fun invariant.leaders ((w World)) Bool
-  (and (forall ((t Int) (v Server))
-         (=> (and (elected w t) (member v (electors w t))) (ballot w v t (winner w t))))
-       (forall ((t Int))
-         (=> (elected w t)
-             (and (< 0 t) (is-majority (electors w t))
-                  (<= t (term (server w (winner w t)))) (not (is-in w (winner w t) candidate t)))))
-       (forall ((n Server))
-         (let ((t (term (server w n))))
-           (=> (= (role (server w n)) leader)
-               (and (elected w t) (= (winner w t) n) (= (leader-log w t) (log-of w n))
-                    (= (relayed w t) (source w n)) (<= (last (log-of w n)) (acked w n t))))))))
-
-; The terms in a log never decrease, and none is later than that of its owner.
-(define-fun is-sorted ((l Log) (t Int)) Bool
-  (and (<= 0 (last l)) (= (term-at l 0) 0) (= (command-at l 0) 0)
-       (forall ((i Index)) (=> (<= 0 i (last l)) (<= (term-at l i) t)))
-       (forall ((i Index) (j Index)) (=> (<= 0 i j (last l)) (<= (term-at l i) (term-at l j))))))
-(define-fun invariant.sorted-logs ((w World)) Bool
-  (and (forall ((n Server)) (is-sorted (log-of w n) (term (server w n))))
-       (forall ((t Int)) (=> (elected w t) (is-sorted (leader-log w t) t)))))
-
-; Log Matching: up to any entry, a log equals that of the leader which created the entry.
-(define-fun follows-leaders ((w World) (l Log)) Bool
-  (and (forall ((i Index)) (=> (<= 1 i (last l)) (elected w (term-at l i))))
-       (forall ((i Index) (t Int))
-         (! (=> (and (< 0 i) (has l i t)) (and (<= i (last (leader-log w t))) (same-in l (leader-log w t) 0 i)))
-            :pattern ((term-at l i) (elected w t))))))
-(define-fun invariant.log-matching ((w World)) Bool
-  (and (forall ((n Server)) (follows-leaders w (log-of w n)))
-       (forall ((t Int)) (=> (elected w t) (follows-leaders w (leader-log w t))))))
-
-(define-fun invariant.appends ((w World)) Bool
-  (forall ((m Message))
-    (=> (carries w m append)
-        (let ((t (term-of m)))
-          (and (elected w t) (<= (index m) (top w (relayed w t)))
-               (<= 0 (previous m) (last (entries m)) (last (leader-log w t)))
-               (same-in (entries m) (leader-log w t) (previous m) (last (entries m))))))))
-
-(define-fun invariant.acks ((w World)) Bool
-  (and (forall ((v Server) (t Int))
-         (and (<= 0 (acked w v t))
-              (=> (< 0 (acked w v t))
-                  (and (elected w t) (<= t (term (server w v))) (<= (acked w v t) (last (leader-log w t)))))))
-       (forall ((m Message)) (=> (carries w m ack) (<= (index m) (acked w (from m) (term-of m)))))
-       (forall ((n Server) (v Server))
-         (=> (= (role (server w n)) leader) (<= (matched (server w n) v) (acked w v (term (server w n))))))))
-
-; The leader of term t created entry i, and each server of q has acknowledged it or still can.
-(define-fun is-committable ((w World) (t Int) (i Index) (q Servers)) Bool
-  (and (elected w t) (is-majority q) (< 0 i) (has (leader-log w t) i t)
-       (forall ((v Server)) (=> (member v q) (or (<= i (acked w v t)) (<= (term (server w v)) t))))))
-
-; Such an entry stays with whoever acknowledged it, so that any candidate with that vote has it,
-; and so does every later leader. This is Leader Completeness.
-(define-fun invariant.retention ((w World)) Bool
-  (forall ((t Int) (i Index) (q Servers))
-    (! (=> (is-committable w t i q)
-           (forall ((v Server)) (=> (<= i (acked w v t)) (has (log-of w v) i t))))
-       :pattern ((term-at (leader-log w t) i) (is-majority q)))))
-(define-fun invariant.informed-candidates ((w World)) Bool
-  (forall ((t Int) (i Index) (q Servers))
-    (! (=> (is-committable w t i q)
-           (forall ((v Server) (u Int) (c Server))
-             (=> (and (<= i (acked w v t)) (< t u) (ballot w v u c) (is-in w c candidate u))
-                 (has (log-of w c) i t))))
-       :pattern ((term-at (leader-log w t) i) (is-majority q)))))
-(define-fun invariant.leader-completeness ((w World)) Bool
-  (forall ((t Int) (i Index) (q Servers))
-    (! (=> (is-committable w t i q)
-           (forall ((u Int)) (=> (and (< t u) (elected w u)) (has (leader-log w u) i t))))
-       :pattern ((term-at (leader-log w t) i) (is-majority q)))))
-
-(define-fun invariant.majorities ((w World)) Bool
-  (forall ((t Int))
-    (and (<= 0 (top w t))
-         (=> (< 0 (top w t))
-             (and (elected w t) (has (leader-log w t) (top w t) t) (is-majority (ackers w t))
-                  (forall ((v Server)) (=> (member v (ackers w t)) (<= (top w t) (acked w v t))))))
-         (=> (elected w t) (<= (relayed w t) t)))))
-(define-fun invariant.later-leaders ((w World)) Bool
-  (forall ((t Int) (u Int))
-    (=> (and (< 0 (top w t)) (<= t u) (elected w u))
-        (and (<= (top w t) (last (leader-log w u))) (same-in (leader-log w t) (leader-log w u) 0 (top w t))))))
-
-(define-fun invariant.commits ((w World)) Bool
-  (and (forall ((n Server))
-         (let ((s (server w n)) (t (source w n)))
-           (and (<= t (term s)) (<= 0 (commit s) (last (log s))) (<= (commit s) (top w t))
-                (=> (= (role s) leader) (<= (top w (term s)) (commit s))))))
-       (forall ((n Server))
-         (=> (< 0 (commit (server w n)))
-             (same-in (log-of w n) (leader-log w (source w n)) 0 (commit (server w n)))))))
-
-; State Machine Safety: whatever any leader has committed is a prefix of the one committed log.
-(define-fun invariant.decisions ((w World)) Bool
-  (and (<= 0 (decided w) (top w (frontier w)))
-       (forall ((t Int)) (<= (top w t) (decided w)))
-       (forall ((t Int) (i Index))
-         (! (=> (and (< 0 i) (<= i (top w t))) (= (decision w i) (outcome (leader-log w t) i)))
-            :pattern ((decision w i) (top w t))))))
-
-; The history has exactly the grants of the committed log, and a token is the index of its entry.
-(define-fun invariant.history ((w World)) Bool
-  (forall ((r Request) (i Index))
-    (= (granted w r i) (and (<= 1 i (decided w)) (is-grant (decision w i)) (= (grantee (decision w i)) r)))))
-
 ;;; The proof
-;
-; Each goal follows from the rules, the step, and the facts after `from`. An invariant is assumed
-; before the step, and also after it once it has been proved.
 
-(define-fun current () Log (leader-log now (term after)))
-
-(set-info :prove (ballots from candidates))
-(set-info :prove (candidates from ballots sorted-logs))
-(set-info :prove (leaders from ballots candidates))
-
-; A term has one leader, whose log only grows.
-(define-fun lemma.one-leader () Bool
-  (and (=> (and (= (role after) leader) (elected now (term after))) (was leader))
-       (=> (was leader) (and (elected now (term after)) (= current (log before))))))
-(set-info :prove (one-leader from ballots candidates leaders))
-(define-fun lemma.growth () Bool
-  (and (forall ((t Int)) (=> (elected now t) (is-prefix (leader-log now t) (leader-log next t))))
-       (forall ((t Int)) (<= (top now t) (top next t)))
-       (=> (was leader) (<= (top now (source now self)) (top next (source next self))))))
-(set-info :prove (growth from one-leader commits majorities later-leaders sorted-logs))
-
-; An append comes from the log of the current leader, which has all that the receiver has committed.
-(define-fun lemma.old-log () Bool
-  (=> (received append)
-      (and (elected now (term after))
-           (<= 0 (commit before) (last (log before))) (<= (commit before) (last current))
-           (<= 0 (previous input) (last (entries input)) (last current))
-           (same-in (entries input) current (previous input) (last (entries input)))
-           (same-in (log before) current 0 (commit before)))))
-(set-info :prove (old-log from appends commits majorities later-leaders sorted-logs))
-
-; So a match of one entry is a match of all before it, and a changed log is a prefix of the leader's.
-(define-fun lemma.match () Bool
-  (forall ((i Index))
-    (=> (and (received append) (<= (previous input) i (last (entries input))) (matches before i))
-        (same-in (log before) current 0 i))))
-(set-info :prove (match from old-log log-matching sorted-logs))
-(define-fun lemma.new-log () Bool
-  (=> takes-entries
-      (and (elected now (term after)) (is-prefix (log after) current)
-           (<= 0 (commit before)) (< (commit before) (last (log after)))
-           (not (has (log before) (last (log after)) (term-at current (last (log after))))))))
-(set-info :prove (new-log from old-log match))
-(define-fun lemma.agreement () Bool
-  (=> (and (received append) (distinct (role after) leader))
-      (and (elected now (term after)) (<= 0 agreed (last current)) (<= agreed (last (log after)))
-           (same-in (log after) current 0 agreed))))
-(set-info :prove (agreement from old-log match new-log))
-
-(set-info :prove (sorted-logs from candidates new-log))
-(set-info :prove (log-matching from one-leader growth new-log))
-(set-info :prove (acks from one-leader growth old-log agreement))
-
-; A step makes no entry committable, except those that it creates.
-(define-fun lemma.committable () Bool
-  (forall ((t Int) (i Index) (q Servers))
-    (! (=> (is-committable next t i q)
-           (or (is-committable now t i q) (and (leads t) (not (and (elected now t) (<= i (last current)))))))
-       :pattern ((term-at (leader-log next t) i) (is-majority q)))))
-(set-info :prove (committable from one-leader growth))
-
-; A log that is at least as up to date as one with a committable entry has that entry too.
-(define-fun lemma.better-log () Bool
-  (forall ((t Int) (i Index) (q Servers))
-    (! (let ((mine (log before)) (other (log-of now (from input))))
-         (=> (and (is-committable now t i q) (has mine i t)
-                  (or (< (last-term mine) (last-term other))
-                      (and (= (last-term mine) (last-term other)) (<= (last mine) (last other)))))
-             (has other i t)))
-       :pattern ((term-at (leader-log now t) i) (is-majority q)))))
-(set-info :prove (better-log from sorted-logs log-matching leader-completeness))
-
-(define-fun lemma.kept () Bool
-  (forall ((t Int) (i Index) (q Servers))
-    (! (=> (and (is-committable now t i q) (<= i (acked now self t))) (has (log after) i t))
-       :pattern ((term-at (leader-log now t) i) (is-majority q)))))
-(set-info :prove (kept from new-log acks retention leader-completeness log-matching))
-
-(set-info :prove (retention from committable kept one-leader growth agreement acks))
-(set-info :prove (informed-candidates from committable kept better-log growth ballots candidates sorted-logs acks retention))
-(set-info :prove (leader-completeness from committable one-leader growth ballots candidates leaders acks informed-candidates))
-(set-info :prove (majorities from one-leader growth old-log leaders acks commits))
-(set-info :prove (later-leaders from majorities leader-completeness log-matching))
-
-; The server's committed entries are among those that the leader of one term has committed.
-(define-fun lemma.committed () Bool
-  (let ((t (source next self)))
-    (and (<= t (term after)) (<= 0 (commit after) (last (log after))) (<= (commit after) (top next t))
-         (=> (< 0 (commit after)) (same-in (log after) (leader-log next t) 0 (commit after))))))
-(set-info :prove (committed from one-leader growth old-log new-log agreement appends commits majorities later-leaders))
-
-(set-info :prove (commits from committed one-leader growth leaders majorities))
-(set-info :prove (appends from committed one-leader growth leaders))
-(set-info :prove (decisions from committed growth majorities later-leaders))
-
-; A server applies only entries of the committed log, and the step that extends that log applies the new ones.
-(define-fun lemma.applied () Bool
-  (and (forall ((i Index)) (=> (applies i) (and (< 0 i) (= (outcome (log after) i) (decision next i)))))
-       (=> (< (decided now) (commit after)) (and (was leader) (<= (commit before) (decided now))))))
-(set-info :prove (applied from committed appends commits decisions))
-(set-info :prove (history from applied decisions))
-(set-info :prove (theorem from history))
+(set-info :include (raft/invariant.smt2))
+(set-info :include (raft/induction.smt2))

@@ -13,14 +13,17 @@
 (set-info :instance (define-fun opens ((s State) (i Index)) Bool false))
 (set-info :instance (define-fun proposes ((s State)) Bool false))
 (set-info :instance (define-fun snapshot ((s State)) Index 0))
-; There are three servers and two majorities.
+; There are three servers. Command 1 removes s1 from the configuration.
 (set-info :instance (declare-datatype Server ((no-server) (s1) (s2) (s3))))
 (set-info :instance (define-fun nobody () Server no-server))
 (set-info :instance (declare-datatype Servers ((s1-s2) (s2-s3))))
 (set-info :members (Server s1 s2 s3 no-server))
 (set-info :members (Servers s1-s2 s2-s3))
 (set-info :instance (define-fun member ((v Server) (q Servers)) Bool (or (= v s2) (= v (ite (= q s1-s2) s1 s3)))))
-(set-info :instance (define-fun is-majority ((q Servers)) Bool true))
+(set-info :instance (define-fun is-later-change ((c Int)) Bool (= c 1)))
+(set-info :instance (define-fun is-quorum ((c Int) (q Servers)) Bool (or (distinct c 1) (= q s2-s3))))
+(set-info :instance (define-fun is-near ((c Int) (d Int)) Bool true))
+(set-info :per-step (is-majority))
 (set-info :instance (define-fun common ((p Servers) (q Servers)) Server s2))
 
 ; This execution is possible: s1 is elected and grants the lock, crashes, and s2 does the same.
@@ -30,7 +33,7 @@
 (define-fun does ((n Server) (k Kind) (i Int) (t Int)) Bool
   (and (= self n) (not crashes) (= (term after) t) (sent (message i) k)))
 (define-fun handles ((i Int)) Bool (= input (message i)))
-(set-info :execution (
+(set-info :execution (|a second grant after a crash|
   (does s1 request-vote 1 1)
   (and (handles 1) (does s2 vote 2 1))
   (and (handles 2) (does s1 append 3 1) (= (last (log after)) 1))
@@ -41,6 +44,17 @@
   (and (handles 6) (does s2 append 7 2) (= (last (log after)) 2))
   (and (handles 7) (does s1 ack 8 2))
   (and (handles 8) (= self s2) (issues second 2) (distinct first second))))
+
+; So is this one: s2 commits an entry with s1, removes s1, and commits that change with s3.
+(set-info :execution (|a grant after a membership change|
+  (does s2 request-vote 1 1)
+  (and (handles 1) (does s1 vote 2 1))
+  (and (handles 2) (does s2 append 3 1) (= (last (log after)) 1))
+  (and (handles 3) (does s1 ack 4 1))
+  (and (handles 4) (= self s2) (not crashes) (issues first 1))
+  (and (does s2 append 5 1) (= (last (log after)) 2) (is-change (log after) 2))
+  (and (handles 5) (does s3 ack 6 1))
+  (and (handles 6) (= self s2) (issues second 2) (distinct first second))))
 
 ; Without the election restriction, s3 is elected without the first grant, and repeats its token.
 (set-info :counterexample (|a vote goes only to a candidate whose log is at least as up to date|
@@ -62,6 +76,13 @@
 (set-info :weakening (|a leader may commit an older entry by counting|
   (has (log before) (commit after) (term before)) (<= (commit after) (last (log before)))))
 
+(set-info :weakening (|a leader may change membership before a commit in its term|
+  (has (log before) (commit before) (term after)) true))
+(set-info :weakening (|a leader may change membership before the last change is committed|
+  (<= (changed-at before) (commit before)) true))
+(set-info :weakening (|a leader may change membership by several servers|
+  (is-near configuration (command-at (log after) k)) true))
+
 ; With this weakening, the logs still agree, but the leader issues the same token twice.
 (set-info :weakening (|a token may be any committed index|
   (=> (grants after i) (and (< (commit before) i) (<= i (commit after))))
@@ -74,7 +95,8 @@
   (and (handles 4) (= self s1) (not crashes) (= (commit after) 1) (issues first 1))
   (and (handles 4) (= self s1) (= (commit after) 2) (issues second 1))))
 
-; In the proof, a log keeps all its entries, membership is fixed, and there are no reads or sessions.
+; In the proof, a log keeps all its entries, and there are no reads or sessions. Two assumptions
+; take the place of the rules for membership, which do not mention the entries of a log.
 (set-info :unneeded (
   |a snapshot replaces only committed entries|
   |a server uses the latest configuration in its log|
@@ -91,6 +113,7 @@
 ; A step to a later term is allowed anyway, and `keeps-log` bounds the length twice.
 (set-info :tolerated (|a candidate begins a new term, votes for itself, and keeps its log|
   ((= (term before) (term after)) true)
+  ((= (term before) (term after)) (<= (term before) (term after)))
   ((= (term before) (term after)) (>= (term before) (term after)))
   ((= (last (log after)) (last (log before))) (<= (last (log after)) (last (log before))))
   ((<= (last k) (last l)) true)
@@ -103,10 +126,7 @@
 ; A vote counts only in the voter's own term, and the rules for entries already protect the log.
 (set-info :tolerated (|a vote answers a request, and is recorded|
   ((= (term-of input) (term after)) (>= (term-of input) (term after)))
-  (keeps-log true)
-  ((= (last (log after)) (last (log before))) true)
   ((= (last (log after)) (last (log before))) (<= (last (log after)) (last (log before))))
-  ((= (last (log after)) (last (log before))) (>= (last (log after)) (last (log before))))
   ((is-prefix (log before) (log after)) true)
   ((<= (last k) (last l)) true)
   ((<= (last k) (last l)) (<= (last k) (+ (last l) 1)))
@@ -130,7 +150,7 @@
   ((= (term before) (term after)) (>= (term before) (term after)))
   ((= (term-of input) (term after)) (>= (term-of input) (term after)))))
 
-; The same, and the rule requires `(was candidate)` twice: once itself, and once in `has-vote-of`.
+; A term never decreases, and the rule requires `(was candidate)` itself and in `has-vote-of`.
 (set-info :tolerated (|a leader is elected by a majority of the votes of its own term|
   ((= (term before) (term after)) (>= (term before) (term after)))
   ((= (term before) (term after)) (>= (term before) (term after)))
@@ -138,8 +158,7 @@
   ((was candidate) true)
   ((= (role before) r) true)
   ((= (term before) (term after)) true)
-  ((= (term before) (term after)) (<= (term before) (term after)))
-  ((= (term-of input) (term after)) (>= (term-of input) (term after)))))
+  ((= (term before) (term after)) (<= (term before) (term after)))))
 
 ; `keeps-log` bounds the length twice.
 (set-info :tolerated (|a follower takes its leader's entries only if the entry before them matches|

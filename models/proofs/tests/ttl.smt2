@@ -3,7 +3,7 @@
 ; This execution is possible: a grant, a crash, an expiry, and a second grant.
 (declare-fun first () Value)
 (declare-fun second () Value)
-(set-info :execution (
+(set-info :execution (|a second grant after a crash|
   (grants after first 1)
   crashes
   (and (= input expiry) deletes-key)

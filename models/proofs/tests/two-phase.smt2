@@ -14,7 +14,7 @@
        (forall ((a Attempt)) (and (= (coordinator a) c) (wants a) (not (takes-part c a))))
        (forall ((m Message)) (and (<= 0 (floor m) (attempt m) 2) (or (= (to m) c) (= (to m) p))))
        (forall ((s State)) (<= 0 (latest s) 2))))
-(set-info :execution (
+(set-info :execution (|a second grant after a crash|
   (and is-small (does c prepare 1 1) (voting after 1))
   (and (handles 1) (does p yes 2 1))
   (and (handles 2) (does c commit 3 1) (decides 1) (= (token new 1) 1))

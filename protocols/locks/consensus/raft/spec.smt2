@@ -5,7 +5,7 @@
 ; pre-votes, batching and retransmission need no rules. Sections refer to "In Search of an
 ; Understandable Consensus Algorithm" (Ongaro and Ousterhout, 2014).
 ;
-; `models/proofs/raft.smt2` proves from these rules that tokens increase, if membership is fixed.
+; `models/proofs/raft.smt2` proves from these rules and its assumptions that tokens increase.
 ; `refinement.rs` evaluates them on the real server.
 
 (declare-sort Server 0)
@@ -192,7 +192,8 @@
 (assert (! (forall ((i Index)) (=> (grants after i) (and (< (commit before) i) (<= i (commit after)))))
   :named |a token is the index of the newly committed entry that grants the lock|))
 
-;;; Membership changes (chapter 4 of Ongaro's dissertation). The proof does not cover these.
+;;; Membership changes (chapter 4 of Ongaro's dissertation). The proof assumes these rules in
+;;; a stronger form, which is about the entries of the log.
 
 (declare-fun voters (State) Servers)            ; the configuration that decides what a majority is,
 (declare-fun changed-at (State) Index)          ; and the index of its entry
