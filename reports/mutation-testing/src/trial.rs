@@ -6,6 +6,7 @@
 //! search, a violated guarantee in a model, or a panic.
 
 use indicatif::ProgressBar;
+use locklab_models::defaults::{combined_models, walk_steps};
 use locklab_models::{CheckOutcome, Limits, ModelCheck, model_checks};
 use locklab_protocols::model::ModelSize;
 use locklab_scenarios::any_lock::AnyLock;
@@ -28,6 +29,9 @@ const PATIENCE: u64 = 5;
 
 /// The distance between the searches from one seed.
 const APART: u64 = 1_000_000;
+
+/// The largest number of steps in the walks of a trial.
+const WALK_STEPS: usize = 400_000;
 
 /// The subject and the limits of a trial.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -290,9 +294,28 @@ impl TrialTask {
             }
         }
         if let Some(one) = &mut modelled {
+            one.catch = one.catch.take().or_else(|| self.walk());
             one.millis = millis(&watch);
         }
         modelled
+    }
+
+    /// Walks in the combinations of each lock's settings, for as many steps as a model has states.
+    fn walk(&self) -> Option<Catch> {
+        let locks = program::locks().descriptions();
+        let locks = locks.iter().filter(|lock| self.models.iter().any(|it| it == lock.name));
+        let models = Vec::from_iter(locks.flat_map(|it| combined_models(it, ModelSize::default())));
+        let steps = self.states.min(WALK_STEPS).checked_div(models.len())? as u64;
+        models.iter().find_map(|model| {
+            let violation = walk_steps(model, steps, &mut |_| true).broken?;
+            Some(Catch {
+                protocol: model.protocol().to_owned(),
+                scenario: format!("random walks with {}", model.about()),
+                guarantee: violation.guarantee.to_string(),
+                seed: 0,
+                reason: violation.reason,
+            })
+        })
     }
 }
 

@@ -50,6 +50,7 @@ files! {
     "elected-leader-paused"
     "cache-rebuilt"
     "section-longer-than-lease"
+    "fractional-lease"
     "two-locks-own-order"
     "two-locks-global-order"
     "reentrant"
