@@ -35,7 +35,6 @@ impl specification::Abstraction for States<'_> {
         let state = self.0[arguments[0] as usize];
         let grant = || state.grants.get(arguments[1] as usize).copied().unwrap_or_default();
         match function {
-            "issued" => state.issued.into(),
             "fence" => state.fence.into(),
             "version" => state.version.into(),
             "lost" => state.lost.into(),

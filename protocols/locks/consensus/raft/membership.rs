@@ -70,7 +70,7 @@ impl RaftServer {
         if let Some(every) = self.settings.reconfigure_every.filter(|_| self.is_leader()) {
             out.arm(RaftTimer::Reconfigure, every);
         }
-        if !self.may_change() {
+        if !self.may_change() || self.has_proposed_change() {
             return;
         }
         let voters = &self.configuration.1;
@@ -92,6 +92,12 @@ impl RaftServer {
         }
     }
 
+    /// Returns true if a change waits to be appended to the log.
+    fn has_proposed_change(&self) -> bool {
+        let is_change = |proposal: &_| matches!(proposal, Proposal::Configuration(_));
+        matches!(&self.state, State::Leader(leader) if leader.proposals.iter().any(is_change))
+    }
+
     /// Lets a server vote, or take over, if it has caught up far enough.
     pub(super) fn caught_up(&mut self, from: ServerId, out: &mut Outbox) {
         let last = self.kept.log.last().index;
@@ -105,8 +111,7 @@ impl RaftServer {
         if leader.transfer == Some(from) && matched == last {
             out.send(from, RaftMessage::TimeoutNow(self.kept.current_term));
         }
-        let change = |proposal: &_| matches!(proposal, Proposal::Configuration(_));
-        let pending = leader.proposals.iter().any(change);
+        let pending = self.has_proposed_change();
         let learner = leader.learner == Some(from);
         if learner && !pending && matched >= self.commit_index && self.may_change() {
             let mut voters = self.configuration.1.clone();

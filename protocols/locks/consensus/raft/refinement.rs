@@ -33,10 +33,13 @@ const INPUT: u64 = 2;
 
 const NOBODY: u64 = 0;
 
+/// An axiom of the proof.
+const CHANGE_RULE: &str = "a change that a leader appends still satisfies the rule for membership";
+
 /// The rules for the log apply with any settings, but a product has its own rules for tokens.
 pub(super) fn specification(settings: &RaftSettings) -> Specification {
     match has_index_tokens(settings) {
-        true => Specification::ProvedWith("fixed membership"),
+        true => Specification::Proved,
         false => Specification::Checked,
     }
 }
@@ -71,7 +74,24 @@ pub(super) fn broken_rule(step: &Step<'_, RaftServer>) -> Option<&'static str> {
     });
     let messages = [input.unwrap_or(Message::NONE)].into_iter().chain(sent).collect();
     let view = View { step, messages, table: TableChanges::of(step), answered };
-    step.broken_rule(&RULES, &view).or_else(|| (!table::follows_log(step)).then_some(table::RULE))
+    step.broken_rule(&RULES, &view)
+        .or_else(|| (!appends_safe_changes(step)).then_some(CHANGE_RULE))
+        .or_else(|| table::broken_rule(step))
+}
+
+/// Checks [`CHANGE_RULE`]. The specification has these conditions for the step that proposes a change.
+fn appends_safe_changes(Step { before, after, .. }: &Step<'_, RaftServer>) -> bool {
+    let new = before.log().last().index.0 + 1..=after.log().last().index.0;
+    let mut changes = new.filter_map(|index| match &after.log().entry(Index(index))?.proposal {
+        Proposal::Configuration(voters) if after.is_leader() => Some(voters),
+        _ => None,
+    });
+    let Some(voters) = changes.next() else { return true };
+    changes.next().is_none()
+        && before.is_leader()
+        && voters.symmetric_difference(before.configuration()).count() <= 1
+        && before.configuration.0 <= before.commit_index
+        && before.log().term(before.commit_index) == Some(after.current_term())
 }
 
 /// Returns true if a new server has the persistent state of this disk, and no other knowledge.

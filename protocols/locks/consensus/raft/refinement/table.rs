@@ -1,36 +1,41 @@
 //! What a step does to the lock table, in the terms of the specification.
 
 use super::has_index_tokens;
-use crate::raft::lock_table::{Answer, Operation};
+use crate::raft::lock_table::{Answer, Consequence, LockTable, Operation};
 use crate::raft::log::{Index, Proposal};
 use crate::raft::message::RaftMessage;
 use crate::raft::{RaftChange, RaftServer};
 use locklab_contract::contract::specification::Step;
 use locklab_contract::contract::{Effect, Input};
+use locklab_contract::id::Token;
 use locklab_contract::stable_hash::StableHasher;
 
-/// The rule that the proof assumes of the lock table.
-pub(super) const RULE: &str =
+// The proof assumes these two rules.
+const TABLE_RULE: &str =
     "the lock table changes only by applying each committed entry once, in order";
+const TOKEN_RULE: &str = "each grant has the index of its own entry as its token";
 
 /// Applies the newly committed entries to a copy of the table, and compares the results. Products
 /// change the table in further ways, and are not checked.
-pub(super) fn follows_log(Step { before, after, effects, .. }: &Step<'_, RaftServer>) -> bool {
+pub(super) fn broken_rule(
+    Step { before, after, effects, .. }: &Step<'_, RaftServer>,
+) -> Option<&'static str> {
+    let compare = |table: &LockTable| (*table != after.table).then_some(TABLE_RULE);
     if after.last_applied != after.commit_index {
-        return false;
+        return Some(TABLE_RULE);
     }
     if !has_index_tokens(&after.settings) {
-        return true;
+        return None;
     }
     if before.commit_index == after.commit_index {
-        return before.table == after.table;
+        return compare(&before.table);
     }
     // The step may already have compacted the entries that it has applied.
     let mut log = before.log().clone();
     for effect in effects.as_slice() {
         match effect {
             Effect::Write(RaftChange::Append { after, slots }) => log.replace_after(*after, slots),
-            Effect::Write(RaftChange::Install(snapshot)) => return snapshot.table == after.table,
+            Effect::Write(RaftChange::Install(snapshot)) => return compare(&snapshot.table),
             _ => {}
         }
     }
@@ -38,10 +43,21 @@ pub(super) fn follows_log(Step { before, after, effects, .. }: &Step<'_, RaftSer
     let mut table = before.table.clone();
     for index in (before.commit_index.0 + 1..=after.commit_index.0).map(Index) {
         if let Some(Proposal::Table(operation)) = log.entry(index).map(|entry| &entry.proposal) {
-            table.apply(index, operation, same_token, &mut Vec::new());
+            let mut consequences = Vec::new();
+            table.apply(index, operation, same_token, &mut consequences);
+            if consequences.iter().filter_map(|it| token_of(it, &table)).any(|it| it.0 != index.0) {
+                return Some(TOKEN_RULE);
+            }
         }
     }
-    table == after.table
+    compare(&table)
+}
+
+/// Returns the token of a grant to a writer or a reader.
+fn token_of(consequence: &Consequence, table: &LockTable) -> Option<Token> {
+    let Consequence::Granted(lock, owner) = *consequence else { return None };
+    let reader = table.reader(lock, owner.client).map(|(_, hold)| hold);
+    table.hold(lock).or(reader).map(|hold| hold.token)
 }
 
 #[derive(Default)]

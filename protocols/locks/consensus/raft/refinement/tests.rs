@@ -160,3 +160,14 @@ fn a_follower_may_pass_on_the_answer_to_a_read_but_not_give_one() {
     passed_on.breaks("a read is answered only", |it| it.input = vote(0, false));
     passed_on.breaks("a read is answered only", |it| it.effects.send(ServerId(3), relay));
 }
+
+#[test]
+fn a_leader_appends_one_change_at_a_time() {
+    let acknowledged = Appended { term: Term(1), round: 1, result: Ok(Index(1)) };
+    let leader = Taken::new(&election().after, message(RaftMessage::Appended(acknowledged))).after;
+    let once = Taken::new(&leader, Input::Fired(RaftTimer::Reconfigure)).after;
+    let twice = Taken::new(&once, Input::Fired(RaftTimer::Reconfigure)).after;
+    let appended = Taken::new(&twice, Input::Fired(RaftTimer::Append));
+    assert_eq!(appended.after.configuration().len(), 2);
+    appended.breaks("a change that a leader appends", |it| it.before.configuration.0 = Index(2));
+}
