@@ -583,7 +583,7 @@ fn a_check_of_what_has_no_model_says_so() {
         (&["check", "--clients", "1"], "error: invalid value '1' for '--clients <N>'"),
         (
             &["explore", "ttl", "--configuration", "99"],
-            "error: configuration 99 does not exist: `ttl` has 15 configurations\n",
+            "error: configuration 99 does not exist: `ttl` has 16 configurations\n",
         ),
     ];
     for (arguments, message) in cases {

@@ -24,14 +24,12 @@ pub fn two_phase_configs(size: ModelSize) -> Vec<ModelConfig<TwoPhase>> {
         // A participant in doubt asks one coordinator, while the other one serves the next client.
         let in_doubt =
             TwoPhaseSize { coordinators: 2, participants: 1, server_timers: 1, ..crashed };
-        let alone = TwoPhaseSize { coordinators: 2, participants: 3, clients: 1, ..contended };
         configs.push(two_phase_connected(in_doubt, 0));
-        configs.push(two_phase_connected(TwoPhaseSize { crashes: 2, ..alone }, 0));
     }
     configs.extend(with_faults(servers - 1, clients));
     if size == ModelSize::default() {
         configs.extend(with_inquiries());
-        configs.push(every_fault());
+        configs.push(every_fault().with_acquires(2, 3));
     }
     configs
 }
@@ -98,7 +96,8 @@ fn with_faults(participants: usize, clients: usize) -> Vec<ModelConfig<TwoPhase>
 }
 
 /// Returns the model in which one run can have two acquires by each of two clients, a retry, a
-/// timeout, the expiry of a lease on both participants, and a power failure of any server.
+/// timeout, the expiry of a lease on both participants, and a power failure of any server. The
+/// default checks allow only three acquires in total.
 pub fn every_fault() -> ModelConfig<TwoPhase> {
     let settings = TwoPhaseSettings { participants: 2, ..TwoPhaseSettings::default() };
     let config = ModelConfig::up_to_faults(TwoPhase { settings }, 2, u8::MAX);

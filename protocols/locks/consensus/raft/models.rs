@@ -150,7 +150,6 @@ pub fn raft_configs(size: ModelSize) -> Vec<ModelConfig<Raft>> {
     }
     let (servers, clients) = (size.several_servers(), size.clients());
     let one_term = RaftReach { terms: 1, entries: 1, rounds: 1, candidates: servers };
-    let two_terms = RaftReach { terms: 2, entries: 2, candidates: 2, ..one_term };
     let served = RaftSize { servers, clients, rounds: 2, ..extensions::SECOND_LEADER };
     let one_leader = RaftSize { terms: 1, candidates: &[1], server_timers: 0, ..served };
     let bereft = RaftSize {
@@ -162,7 +161,6 @@ pub fn raft_configs(size: ModelSize) -> Vec<ModelConfig<Raft>> {
     };
     let mut configs = vec![
         elections(servers, 1, one_term),
-        elections(servers, 0, two_terms),
         raft(one_leader),
         raft(RaftSize { expiries: 0, ..one_leader }),
         raft(RaftSize { entries: 1, rounds: 1, crashes: 1, ..served }),

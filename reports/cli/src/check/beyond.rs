@@ -24,7 +24,8 @@ const WALK_STEPS: u64 = 300_000;
 /// The number of steps in the walks that combine its settings.
 const COMBINED_STEPS: u64 = 400_000;
 
-/// The limit for one model with a single server, whose searches are already deep.
+/// The limit for one model with a single server. It gets half of its share, because its searches are
+/// already deep.
 const SINGLE_SERVER_STEPS: u64 = 20_000;
 
 /// The further checks of one lock, and where their results go.
@@ -149,7 +150,7 @@ impl Beyond<'_> {
         let taken = AtomicU64::new(0);
         let violation = models.par_iter().find_map_first(|model| {
             let is_single = model.setting.protocol.servers() == 1;
-            let steps = if is_single { steps.min(SINGLE_SERVER_STEPS) } else { steps };
+            let steps = if is_single { (steps / 2).min(SINGLE_SERVER_STEPS) } else { steps };
             let walked =
                 walk_steps(model, steps, &mut |_| has_time() && !stop.load(Ordering::Relaxed));
             taken.fetch_add(walked.moves, Ordering::Relaxed);

@@ -68,7 +68,8 @@ fn the_first_false_rule_is_named() {
 #[test]
 fn a_case_is_exercised_only_if_it_decides() {
     let rules: &Formulas = Box::leak(Box::new(Formulas::parse(
-        "(define-fun small ((a Int)) Bool (or (< a 3) (= a 3) (= a 1)))
+        "(declare-datatype Colour ((red) (green)))
+         (define-fun small ((a Int)) Bool (or (< a 3) (= a 3) (= a 1)))
          (assert (! (forall ((a Int)) (=> (< 0 a) (small a))) :named |all are small|))
          (assert (! (=> (= colour green) (< 1 2)) :named |green is fine|))
          (assert (! (= 1 (ite (= colour red) 1 2)) :named |red is first|))",
