@@ -47,7 +47,7 @@ pub(super) struct Check {
     #[command(flatten)]
     size: SizeArguments,
     /// Stop checking a configuration after N million states; undecided guarantees are reported as
-    /// unknown [default: 60; a lock without models of its own gets at most 150 s]
+    /// unknown [default: 60; a lock without models of its own gets at most 160 s]
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..))]
     million_states: Option<u16>,
     /// Model time as well, to find which combinations of clock drift, pause length and lease safety

@@ -445,3 +445,22 @@ fn a_pair_that_is_now_rejected_is_missed_only_if_it_exercised_something() {
     }
     assert!(changes(&baseline, &report).expect("they can be compared").is_empty());
 }
+
+#[test]
+fn an_accepted_finding_hides_no_other() {
+    let known = Finding::new("ttl", "holder-pauses", Guarantee::TokenOrder);
+    let mut accepted = Findings::default();
+    accepted.record([known.clone()]);
+    let file = Syncs::default().to_json(&baseline(), &accepted);
+    let baseline = Baseline::from_json(&file).unwrap();
+    let is_green = |finding: &Finding, required: &[Guarantee]| {
+        let mut verdict = GateVerdict::new(Some(&baseline), &REPORT, &[]).unwrap();
+        verdict.add_finding(finding, &Findings::from_json(&file), required, String::new());
+        verdict.is_green()
+    };
+    assert!(is_green(&known, &[]));
+    assert!(!is_green(&known, &[Guarantee::TokenOrder]));
+    assert!(!is_green(&Finding::new("ttl", "server-restarts", Guarantee::TokenOrder), &[]));
+    assert!(!is_green(&Finding::new("ttl", "holder-pauses", Guarantee::Progress), &[]));
+    assert!(Baseline::from_json(&file.replace("\"search\"", "\"serach\"")).is_err());
+}
