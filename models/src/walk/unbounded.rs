@@ -140,7 +140,8 @@ fn of_nodes<P: Protocol>(
         if config.bounds.may_die(*node) {
             let kind =
                 if let NodeId::Server(_) = node { Kind::ServerCrash } else { Kind::ClientCrash };
-            let power = config.bounds.power_failures > 0 && mix.draw(("power", slot)) % 4 > 0;
+            let power =
+                config.bounds.power_failures > 0 && !mix.draw(("power", slot)).is_multiple_of(4);
             add(kind, StepCause::Crash { power }, 1);
         }
         for &number in &model.expander().readiness(state.nodes[slot]).timers {
