@@ -1,10 +1,12 @@
 //! Guarantees that break in the model break in the simulator too: each counterexample is staged
 //! there, written down as an artifact, read again, and played.
 
-use locklab::staging::{ClockRates, StagedRun, at_leisure, scenery, search_for_staging, stage};
+use locklab::staging::{
+    ClockRates, StagedRun, at_leisure, scenery, search_for_staging, stage_with,
+};
 use locklab_models::timed;
 use locklab_models::{CheckOutcome, Limits, ModelCheck, StoryStep, model_checks};
-use locklab_protocols::contract::Guarantee;
+use locklab_protocols::contract::{Guarantee, Protocol};
 use locklab_protocols::locks::descriptions;
 use locklab_protocols::locks::ttl::models::ttl_border;
 use locklab_protocols::model::{ModelSize, TICK};
@@ -13,14 +15,15 @@ use locklab_scenarios::artifact::Artifact;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::sim::Recording;
+use locklab_scenarios::sim::fault::DiskLoss;
 use rayon::prelude::*;
 use std::collections::BTreeMap;
 
 const LIMITS: Limits = Limits { threads: 1, breadth: 3_000_000, states: 3_000_000 };
 
 /// Saves an artifact, reads it again, and plays it: the same run, and the same break.
-fn plays_from_a_folder(play: &StagedRun<'_>) -> Result<Artifact, String> {
-    let (artifact, outcome) = stage(play)?;
+fn plays_from_a_folder(play: &StagedRun<'_>, loss: DiskLoss) -> Result<Artifact, String> {
+    let (artifact, outcome) = stage_with(play, loss)?;
     let folder = tempfile::tempdir().map_err(|error| error.to_string())?;
     let shelf = Registry::shelf();
     let entry = shelf.entry(play.protocol)?;
@@ -48,7 +51,9 @@ fn staged(subject: &dyn ModelCheck) -> BTreeMap<Guarantee, Result<Artifact, Stri
             stage,
             rates: ClockRates::default(),
         };
-        staged.insert(*guarantee, plays_from_a_folder(&play));
+        let loses_disks = subject.system().lock.loses_disks();
+        let loss = if loses_disks { DiskLoss::Wiped } else { DiskLoss::UnsyncedLost };
+        staged.insert(*guarantee, plays_from_a_folder(&play, loss));
     }
     staged
 }
@@ -56,8 +61,12 @@ fn staged(subject: &dyn ModelCheck) -> BTreeMap<Guarantee, Result<Artifact, Stri
 #[test]
 fn every_known_break_of_a_lock_on_the_shelf_plays_in_the_simulator() {
     // Not all counterexamples with bounded delays can be replayed: a stuck state or a clock that
-    // goes backwards has no schedule.
+    // goes backwards has no schedule. Nor do the timeouts around a replica's lost disk, which the
+    // table of `compare` shows in the simulator instead.
     let breaks = |subject: &dyn ModelCheck| {
+        if subject.system().lock.loses_disks() {
+            return subject.system().servers == 1;
+        }
         !subject.breaks().is_empty()
             && subject.protocol() != "storage"
             && subject.bounds().delays.is_none()
@@ -121,7 +130,7 @@ fn the_border_of_the_timed_model_is_there_in_the_simulator() {
         let rates = ClockRates { servers: 100 + rate_percent, clients: 100 - rate_percent };
         let guarantee = Guarantee::MutualExclusion;
         let play = StagedRun { protocol: "ttl", guarantee, route: &broken.route, stage, rates };
-        let played = plays_from_a_folder(&play);
+        let played = plays_from_a_folder(&play, DiskLoss::UnsyncedLost);
         played.unwrap_or_else(|why| panic!("{margin_percent} {rate_percent} {pause}: {why}"));
     }
 }

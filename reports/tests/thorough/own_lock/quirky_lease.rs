@@ -23,7 +23,7 @@ pub(super) const COUNTS: u8 = 7;
 pub(super) const TRUSTS_LATE_GRANTS: u8 = 8;
 /// Its client panics if a token is not larger than its last one.
 pub(super) const CHECKS_TOKENS: u8 = 9;
-/// Its client panics at its fourth attempt, which is beyond the bounds of a small model.
+/// Its client panics at its first retry, which a model without faults does not reach.
 pub(super) const TIRES: u8 = 10;
 
 const RETRY: Duration = Duration::from_millis(200);
@@ -140,7 +140,8 @@ impl Node for Client {
             }
             Input::Fired(Timer::Retry(lock)) => {
                 self.attempts += 1;
-                assert!(self.settings.quirk != TIRES || self.attempts < 4, "too many attempts");
+                let is_retry = self.asked.contains_key(&lock);
+                assert!(self.settings.quirk != TIRES || !is_retry, "too many attempts");
                 self.asked.insert(lock, self.attempts);
                 if self.settings.quirk != TRUSTS_LATE_GRANTS {
                     fx.arm(Timer::Retry(lock), Clock::Monotonic, RETRY..=RETRY * 2);

@@ -21,7 +21,12 @@ fn arguments(line: &str) -> Option<(Vec<&str>, bool)> {
     let cargo_calls = ["cargo run --release -- ", "cargo run --locked --release -- "];
     let by_cargo = cargo_calls.iter().find_map(|call| line.strip_prefix(call));
     let rest = by_cargo.or_else(|| line.strip_prefix("locklab "))?;
-    Some((rest.split_whitespace().collect(), by_cargo.is_some()))
+    let mut words = Vec::new();
+    for (place, part) in rest.split('\'').enumerate() {
+        let is_quoted = place % 2 == 1;
+        if is_quoted { words.push(part) } else { words.extend(part.split_whitespace()) }
+    }
+    Some((words, by_cargo.is_some()))
 }
 
 /// The program, called as a page calls it: what it prints to be pasted begins in the same way.
