@@ -181,7 +181,7 @@ fn adversary_of(lock: &Description) -> JoinHandle<()> {
     let play = move || {
         let any_lock = prop::sample::select(locks.clone());
         let config = ProptestConfig {
-            cases: 300,
+            cases: ProptestConfig::default().cases.max(300),
             failure_persistence: None,
             // Unoptimised, the usual generator takes longer than all the locks.
             rng_algorithm: RngAlgorithm::XorShift,
@@ -207,4 +207,27 @@ fn locks_withstand_late_and_spurious_inputs() {
     let failed: Vec<String> =
         ended.filter(|(_, withstood)| !withstood).map(|(name, _)| name).collect();
     assert!(failed.is_empty(), "they do not withstand: {failed:?}");
+}
+
+#[test]
+fn the_timeout_of_an_earlier_release_does_not_end_a_later_hold() {
+    let mut locks = descriptions().into_iter().map(|lock| with_each_choice(&lock).remove(0));
+    let mut adversary = Adversary::new(locks.find(|it| it.name() == "kubernetes-lease").unwrap());
+    let client = ClientId(1);
+    // It acquires, releases with a resend, and acquires again.
+    adversary.command(client);
+    adversary.settle();
+    adversary.command(client);
+    adversary.fire_client("Next");
+    adversary.settle();
+    adversary.command(client);
+    adversary.settle();
+    // A renewal misses its deadline, so the client begins to clear the record.
+    adversary.fire_client("Next");
+    adversary.fire_client("Over");
+
+    adversary.fire_client("ReleaseTimeout");
+    assert!(adversary.holds(client));
+    adversary.settle();
+    assert!(!adversary.holds(client));
 }

@@ -15,7 +15,7 @@ use locklab_scenarios::search::draw;
 use locklab_scenarios::sim::Recording;
 use locklab_scenarios::sim::outcome::{TraceEntry, TraceEvent};
 use proptest::prelude::*;
-use proptest::test_runner::{RngSeed, TestRunner};
+use proptest::test_runner::TestRunner;
 
 /// Numbers that `locklab search --first-seed` takes.
 const NUMBERS: std::ops::RangeInclusive<u64> = 1..=1 << 62;
@@ -24,9 +24,6 @@ fn runner(cases: u32) -> TestRunner {
     let mut config = ProptestConfig { failure_persistence: None, ..ProptestConfig::default() };
     if std::env::var_os("PROPTEST_CASES").is_none() {
         config.cases = cases;
-    }
-    if std::env::var_os("PROPTEST_RNG_SEED").is_none() {
-        config.rng_seed = RngSeed::Fixed(1);
     }
     TestRunner::new(config)
 }

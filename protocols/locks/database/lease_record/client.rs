@@ -406,7 +406,10 @@ impl RecordClient {
             }
             RecordTimer::Heartbeat(lock) => self.wake(lock, fx),
             RecordTimer::ReleaseTimeout(lock) => {
-                if let Some(RecordStage::Returns(..)) = self.locks.get(&lock) {
+                // An abdicating client also clears the record, but its application has asked for no release.
+                if let Some(RecordStage::Returns(..)) = self.locks.get(&lock)
+                    && !self.abdicating.contains_key(&lock)
+                {
                     self.forget(lock, fx);
                     fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
                 }

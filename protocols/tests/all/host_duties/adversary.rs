@@ -123,6 +123,26 @@ impl<P: Protocol> Adversary<P> {
         }
     }
 
+    /// Delivers messages, oldest first, until none is in flight.
+    pub(crate) fn settle(&mut self) {
+        while !self.in_flight.is_empty() {
+            let envelope = self.in_flight.remove(0);
+            self.deliver(envelope);
+        }
+    }
+
+    /// Fires the client timer of this name that was armed last, even if it was disarmed since.
+    pub(crate) fn fire_client(&mut self, name: &str) {
+        let mut timers = self.client_timers.iter().rev();
+        let named = timers.find(|(_, timer)| format!("{timer:?}").starts_with(name));
+        let (id, timer) = named.unwrap_or_else(|| panic!("{name} was never armed")).clone();
+        self.step_client(id, Input::Fired(timer));
+    }
+
+    pub(crate) fn holds(&self, id: ClientId) -> bool {
+        self.hears[id.index()] == Hears::Holds
+    }
+
     pub(crate) fn assert_one_owner(&self) {
         let owners = self.protocol.owners(Servers::new(&self.servers), LOCK);
         assert!(owners.len() <= 1, "{LOCK} has the owners {owners:?}");
@@ -144,7 +164,7 @@ impl<P: Protocol> Adversary<P> {
         self.step_client(id, Input::Started(life));
     }
 
-    fn command(&mut self, id: ClientId) {
+    pub(crate) fn command(&mut self, id: ClientId) {
         let hears = &mut self.hears[id.index()];
         let command = match hears {
             Hears::Idle => {
