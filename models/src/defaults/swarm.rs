@@ -6,7 +6,7 @@
 
 use super::{are_derived, within_promises};
 use crate::state::MOST_NODES;
-use locklab_core::contract::{Erased, Guarantee, Protocol, Sharing};
+use locklab_core::contract::{Erased, Guarantee, OperatorAct, Protocol, Sharing};
 use locklab_core::family::{Description, Draw, DrawnValues, Values};
 use locklab_core::model::{ModelConfig, ModelSize};
 use locklab_core::stable_hash::StableHasher;
@@ -15,6 +15,9 @@ use std::hash::Hash;
 
 /// The number of combinations for one lock.
 const COMBINATIONS: u64 = 64;
+
+/// The number of combinations that are repeated with each action of an operator.
+const OPERATED: usize = 2;
 
 /// The number of acquires by each client.
 const ACQUIRES: u8 = 8;
@@ -28,7 +31,26 @@ pub fn combined_models(lock: &Description, size: ModelSize) -> Vec<ModelConfig<E
     let mut models = Vec::from_iter((0..count).filter_map(|it| Combination(it).model(lock, size)));
     let mut seen = BTreeSet::new();
     models.retain(|model| seen.insert((model.setting.protocol.servers(), model.servers.clone())));
+    let specified = models.iter().filter(|it| it.setting.protocol.specification().is_some());
+    let operated = Vec::from_iter(specified.take(OPERATED).flat_map(with_an_operator));
+    models.extend(operated);
     models
+}
+
+/// Returns variants of a model in which an operator takes locks away from their holders. That
+/// violates a lease, but the servers must still follow their rules and issue increasing tokens.
+fn with_an_operator(model: &ModelConfig<Erased>) -> [ModelConfig<Erased>; 2] {
+    let acts = [
+        (OperatorAct::DeleteLocks, "an operator who deletes locks"),
+        (OperatorAct::EndSession, "an operator who ends sessions"),
+    ];
+    acts.map(|(act, name)| {
+        let mut model = model.clone();
+        model.setting.protocol = model.setting.protocol.with_an_operator(act);
+        model.watch.retain(|it| [Guarantee::Agreement, Guarantee::TokenOrder].contains(it));
+        let names = Vec::from_iter(model.servers.take().into_iter().chain([name.to_owned()]));
+        model.named(&names.join(", "))
+    })
 }
 
 /// The random choices of one model.

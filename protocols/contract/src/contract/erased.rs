@@ -15,7 +15,7 @@ pub use value::{EncodedValue, ErasedChange, ErasedDisk, Value};
 use super::facts::Facts;
 use super::fencing::Fencing;
 use super::mode::Mode;
-use super::node::{Disk, Node};
+use super::node::{Disk, Node, OperatorAct};
 use super::portable::Portable;
 use super::promise::Promise;
 use super::protocol::{AgreementResult, Protocol, Role, Semantics, ServerStates, Servers};
@@ -41,6 +41,7 @@ pub struct Erased {
     rules: RuleCheck,
     skips_idle_ticks: bool,
     loses_disks: bool,
+    operator: Option<OperatorAct>,
 }
 
 /// The kind of a node of a lock protocol.
@@ -270,6 +271,7 @@ impl Erased {
             rules: RuleCheck::Off,
             skips_idle_ticks: false,
             loses_disks: false,
+            operator: None,
         }
     }
 
@@ -293,6 +295,14 @@ impl Erased {
     #[must_use]
     pub fn losing_disks(self) -> Self {
         Self { loses_disks: true, ..self }
+    }
+
+    /// Lets an operator act on each client that begins a release. The operator's requests are
+    /// messages like any other, so a model delivers them at any later time, or never.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_an_operator(self, act: OperatorAct) -> Self {
+        Self { operator: Some(act), ..self }
     }
 
     /// See [`Protocol::skips_idle_ticks`].
@@ -395,7 +405,7 @@ impl Protocol for Erased {
                 own.usual.register_client(client, &mut server);
             }
         }
-        server.1 = match &self.rules {
+        server.rules = match &self.rules {
             RuleCheck::Followed(_) if !self.usual.is_recovered(&server, disk) => {
                 RuleCheck::Broken(RECOVERY_RULE)
             }
@@ -409,7 +419,9 @@ impl Protocol for Erased {
     }
 
     fn peer(&self, id: ClientId, clients: usize, disk: &ErasedDisk) -> ErasedNode {
-        self.at(id).peer(id, clients, disk)
+        let mut client = self.at(id).peer(id, clients, disk);
+        client.operator = self.operator;
+        client
     }
 
     fn settings_ignored_by(&self, side: Side) -> Vec<&'static str> {
@@ -442,7 +454,7 @@ impl Protocol for Erased {
         by: ServerId,
         facts: &mut Facts,
     ) -> AgreementResult {
-        match servers.get(by).map(|server| &server.1) {
+        match servers.get(by).map(|server| &server.rules) {
             Some(RuleCheck::Broken(rule)) => {
                 AgreementResult::Broken(format!("a step of {by} breaks the rule that {rule}"))
             }

@@ -1,6 +1,7 @@
 //! Type-erased nodes.
 
 use super::value::{ErasedChange, ErasedDisk, Value};
+use crate::contract::Command;
 use crate::contract::effects::{EffectList, Effects};
 use crate::contract::node::{Disk, Input, InputOf, Node, OperatorAct};
 use crate::contract::portable::Serializable;
@@ -13,7 +14,12 @@ use std::sync::Arc;
 
 /// A server or a client of some protocol. It compares, hashes, prints and steps as the typed node
 /// does.
-pub struct ErasedNode(Box<dyn AnyNode>, pub(super) RuleCheck);
+pub struct ErasedNode {
+    node: Box<dyn AnyNode>,
+    pub(super) rules: RuleCheck,
+    /// What an operator does to this client whenever it releases a lock.
+    pub(super) operator: Option<OperatorAct>,
+}
 
 /// Whether the steps of a node are checked against its rules, and with what result.
 #[derive(Clone)]
@@ -132,7 +138,7 @@ impl ErasedNode {
                 Disk: Disk<Change: Serializable> + Serializable,
             >,
     {
-        Self(Box::new(node), RuleCheck::Off)
+        Self { node: Box::new(node), rules: RuleCheck::Off, operator: None }
     }
 
     /// Returns the typed node.
@@ -141,8 +147,9 @@ impl ErasedNode {
     ///
     /// If it is of another type.
     pub(crate) fn typed<N: Node>(&self) -> &N {
-        let node: &dyn Any = &*self.0;
-        node.downcast_ref().unwrap_or_else(|| panic!("{:?} is not a {}", self.0, type_name::<N>()))
+        let node: &dyn Any = &*self.node;
+        node.downcast_ref()
+            .unwrap_or_else(|| panic!("{:?} is not a {}", self.node, type_name::<N>()))
     }
 }
 
@@ -152,39 +159,44 @@ impl Node for ErasedNode {
     type Disk = ErasedDisk;
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
-        self.0.step(input, fx, &mut self.1);
+        if let (Some(act), Input::Command(Command::Release { .. })) = (self.operator, &input) {
+            for (to, body) in self.node.operated(act) {
+                fx.send(to, body);
+            }
+        }
+        self.node.step(input, fx, &mut self.rules);
     }
 
     fn ask_owner(&mut self, lock: LockId, fx: &mut Effects<Self>) {
-        self.0.ask_owner(lock, fx);
+        self.node.ask_owner(lock, fx);
     }
 
     fn closed_connections(&self) -> Vec<(NodeId, Value)> {
-        self.0.closed_connections()
+        self.node.closed_connections()
     }
 
     fn uses_disk(&self) -> bool {
-        self.0.uses_disk()
+        self.node.uses_disk()
     }
 
     fn operated(&self, act: OperatorAct) -> Vec<(NodeId, Value)> {
-        self.0.operated(act)
+        self.node.operated(act)
     }
 
     fn has_broken_a_rule(&self) -> bool {
-        self.1.broken().is_some()
+        self.rules.broken().is_some()
     }
 }
 
 impl Clone for ErasedNode {
     fn clone(&self) -> Self {
-        Self(self.0.copy(), self.1.clone())
+        Self { node: self.node.copy(), rules: self.rules.clone(), operator: self.operator }
     }
 }
 
 impl PartialEq for ErasedNode {
     fn eq(&self, other: &Self) -> bool {
-        self.1.broken() == other.1.broken() && self.0.equals(&*other.0)
+        self.rules.broken() == other.rules.broken() && self.node.equals(&*other.node)
     }
 }
 
@@ -192,8 +204,8 @@ impl Eq for ErasedNode {}
 
 impl Hash for ErasedNode {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        self.0.hash_into(state);
-        if let Some(rule) = self.1.broken() {
+        self.node.hash_into(state);
+        if let Some(rule) = self.rules.broken() {
             rule.hash(state);
         }
     }
@@ -201,6 +213,6 @@ impl Hash for ErasedNode {
 
 impl Debug for ErasedNode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
+        self.node.fmt(f)
     }
 }
