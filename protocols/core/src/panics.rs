@@ -3,16 +3,20 @@
 //! A panic is a violation of `agreement` that needs no promise. [`Guarantee`](crate::contract::Guarantee)
 //! and [`Verdict`] are frozen, so the beginning of its reason marks it. Only this module knows that.
 
-use crate::id::NodeId;
 use crate::spec::Verdict;
 use std::cell::Cell;
-use std::panic::{self, AssertUnwindSafe};
+use std::fmt::Display;
+use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
 use std::sync::Once;
 
 const MARK: &str = "a panic in ";
 
+/// Is called where a panic begins, before its stack unwinds.
+pub type Witness = fn(&PanicHookInfo<'_>);
+
 thread_local! {
-    static IS_CATCHING: Cell<bool> = const { Cell::new(false) };
+    /// Set while this thread catches panics.
+    static WITNESS: Cell<Option<Witness>> = const { Cell::new(None) };
     static LOCATION: Cell<Option<String>> = const { Cell::new(None) };
 }
 
@@ -25,7 +29,7 @@ pub struct Panic {
 
 impl Panic {
     /// Describes it as the reason of a violation.
-    pub fn reason(&self, node: NodeId) -> String {
+    pub fn reason(&self, node: impl Display) -> String {
         let place = self.location.as_ref().map(|it| format!(" at {it}")).unwrap_or_default();
         format!("{MARK}{node}{place}: {}", self.message)
     }
@@ -51,11 +55,21 @@ impl Verdict {
 /// Returns its panic without printing it, because a search can meet the same one thousands of times.
 #[inline(always)]
 pub fn catch<T>(code: impl FnOnce() -> T) -> Result<T, Box<Panic>> {
+    catch_with(|_| {}, code)
+}
+
+/// Like [`catch`], for a host that learns only during a panic which node was running.
+///
+/// # Errors
+///
+/// Returns the panic.
+#[inline(always)]
+pub fn catch_with<T>(witness: Witness, code: impl FnOnce() -> T) -> Result<T, Box<Panic>> {
     static HOOK: Once = Once::new();
     HOOK.call_once(install_hook);
-    IS_CATCHING.set(true);
+    WITNESS.set(Some(witness));
     let result = panic::catch_unwind(AssertUnwindSafe(code));
-    IS_CATCHING.set(false);
+    WITNESS.set(None);
     result.map_err(|payload| describe(&*payload))
 }
 
@@ -69,11 +83,10 @@ fn describe(payload: &dyn std::any::Any) -> Box<Panic> {
 
 fn install_hook() {
     let previous = panic::take_hook();
-    panic::set_hook(Box::new(move |info| match IS_CATCHING.get() {
-        true => {
-            LOCATION.set(info.location().map(|at| format!("{}:{}", short(at.file()), at.line())))
-        }
-        false => previous(info),
+    panic::set_hook(Box::new(move |info| {
+        let Some(witness) = WITNESS.get() else { return previous(info) };
+        LOCATION.set(info.location().map(|at| format!("{}:{}", short(at.file()), at.line())));
+        witness(info);
     }));
 }
 

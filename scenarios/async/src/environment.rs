@@ -4,15 +4,16 @@ use super::client::Mailbox;
 use super::context::{Clock, Context};
 use super::definition::Definition;
 use super::network::SimulatedNetwork;
-use super::panics::{self, Panic};
+use super::panics::{self, Origin};
 use super::renewals::RenewalMonitor;
-use super::wakeup::{BusyLoop, Wakeup};
+use super::wakeup::Wakeup;
 use locklab_host::RealError;
 use locklab_host::environment::{AdapterOutput, ClockChange, Environment, Notice};
 use locklab_host::host::node_ids;
 use locklab_host::line_protocol::v2::{Line, Operation, Request};
 use locklab_host::line_protocol::{AdapterLine, AdapterRequest, AdapterResult};
 use locklab_protocols::id::{ClientId, NodeId, ServerId};
+use locklab_protocols::panics::Panic;
 use locklab_protocols::stable_hash::StableHasher;
 use locklab_protocols::time::{Time, nanos};
 use locklab_sim::aim::NodeSet;
@@ -179,9 +180,9 @@ impl MadsimEnvironment {
             return;
         }
         let deadline = self.time.now_instant() + deadline.since(self.now());
-        if let Err(panic) = panics::catch(|| self.wakeup.wait(&self.runtime, &self.time, deadline))
-        {
-            self.failure.get_or_init(|| self.describe(&panic));
+        let waited = panics::catch(|| self.wakeup.wait(&self.runtime, &self.time, deadline));
+        if let Err((origin, panic)) = waited {
+            self.failure.get_or_init(|| self.describe(origin, &panic));
         }
         self.now = Time(nanos(self.time.elapsed() - self.origin));
         self.waits += 1;
@@ -191,14 +192,12 @@ impl MadsimEnvironment {
         }
     }
 
-    fn describe(&self, panic: &Panic) -> Failure {
-        if panic.payload.is::<BusyLoop>() {
+    fn describe(&self, origin: Origin, panic: &Panic) -> Failure {
+        if origin == Origin::Watchdog {
             return Failure::Abandoned("a task kept running without ever waiting".to_owned());
         }
-        let node = self.nodes.iter().find(|node| Some(node.madsim) == panic.origin.node);
-        let node = node.map_or_else(|| "a task".to_owned(), |node| node.id.to_string());
-        let at = panic.origin.location.as_ref().map(|at| format!(" at {at}")).unwrap_or_default();
-        Failure::Crash(format!("{node} panicked{at}: {}", panic.message()))
+        let node = self.nodes.iter().find(|node| Origin::Node(node.madsim) == origin);
+        Failure::Crash(node.map_or_else(|| panic.reason("a task"), |node| panic.reason(node.id)))
     }
 
     fn report_client_activity(&self, notices: &mut Vec<Notice>) {

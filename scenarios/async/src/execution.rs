@@ -17,11 +17,6 @@ use std::time::Duration;
 /// The stack size of a run. Unoptimised futures are large.
 const STACK_SIZE: usize = 16 << 20;
 
-/// Explains a violation whose seed gave a different run the second time.
-pub const NONDETERMINISM: &str = "not reproducible: a second run with this seed differed. \
-    Look for global state, threads, real I/O or `rand::thread_rng`; `tokio::select!` needs \
-    `--cfg tokio_unstable` or `biased;`";
-
 /// What to run.
 pub struct Execution {
     pub definition: Definition,

@@ -94,7 +94,7 @@ impl Wakeup {
             sleep(WATCHDOG_INTERVAL).await;
             let due_since = self.state().due_since;
             if due_since.is_some_and(|since| time.elapsed() > since + WATCHDOG_INTERVAL) {
-                std::panic::resume_unwind(Box::new(BusyLoop));
+                std::panic::panic_any(BusyLoop);
             }
         }
     }

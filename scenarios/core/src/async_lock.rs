@@ -50,6 +50,8 @@ pub use locklab_async::{AsyncLock, Clock, Context, Result};
 
 use crate::any_lock::AnyLock;
 use crate::any_lock::hosted::Host;
+use crate::determinism::mark_unless_repeatable;
+use crate::promise::promised;
 use crate::registry::{Listed, Registry};
 use crate::scenario::{Scenario, lease_setting};
 use locklab_async::definition::Definition;
@@ -117,27 +119,11 @@ impl HostedLock {
         panic!("cannot run {}: {}", scenario.name, crate::registry::needs_madsim(self.name()))
     }
 
-    /// Executes a run, and repeats it if it violates a promise.
     #[cfg(madsim)]
     fn execute(&self, scenario: &Scenario, seed: u64, traces: bool) -> RunOutcome {
-        use locklab_async::execution::{Execution, NONDETERMINISM};
-        use locklab_protocols::spec::Verdict;
-
-        let (Self { definition, lease }, plan) = (*self, std::sync::Arc::new(scenario.plan()));
-        let run = |traces| Execution { definition, plan: plan.clone(), lease, seed, traces }.run();
-        let mut outcome = run(traces);
-        let fails = outcome.verdicts.values().any(Verdict::is_broken)
-            && crate::promise::promised(self, scenario)
-                .iter()
-                .any(|guarantee| crate::shrink::breaks(&outcome, *guarantee));
-        if fails && run(false).hash != outcome.hash && !locklab_sim::runs_are_stopped() {
-            for verdict in outcome.verdicts.values_mut() {
-                if let Verdict::Broken { reason, .. } = verdict {
-                    *reason += &format!(" ({NONDETERMINISM})");
-                }
-            }
-        }
-        outcome
+        let Self { definition, lease } = *self;
+        let plan = std::sync::Arc::new(scenario.plan());
+        locklab_async::execution::Execution { definition, plan, lease, seed, traces }.run()
     }
 }
 
@@ -162,10 +148,16 @@ impl AnyLock for HostedLock {
         if let Some(reason) = scenario.why_not_for(self) {
             return self.not_run(scenario, seed, &reason);
         }
-        let mut outcome = self.execute(scenario, seed, !matches!(record, Recording::Nothing));
-        if let Recording::Told(listener) = record {
-            let _complete = std::mem::take(&mut outcome.trace).into_iter().try_for_each(listener);
-        }
+        let run = |record: Recording<'_>| {
+            let mut outcome = self.execute(scenario, seed, !matches!(record, Recording::Nothing));
+            if let Recording::Told(listener) = record {
+                let trace = std::mem::take(&mut outcome.trace);
+                let _complete = trace.into_iter().try_for_each(listener);
+            }
+            outcome
+        };
+        let mut outcome = run(record);
+        mark_unless_repeatable(&mut outcome, || promised(self, scenario), &run);
         outcome
     }
 

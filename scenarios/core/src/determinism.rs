@@ -96,7 +96,8 @@ impl fmt::Display for Divergence {
             )?;
         }
         f.write_str(
-            "Look for `thread_rng`, the order of a `HashMap`, the system clock or global state",
+            "Look for `thread_rng`, the order of a `HashMap`, the system clock, global state, threads, \
+             or a `tokio::select!` with neither `biased;` nor `--cfg tokio_unstable`",
         )
     }
 }

@@ -180,7 +180,7 @@ fn a_panic_is_a_violation_that_names_its_node_and_line() {
     let outcome = outcome::<PANICS>(&scenario(""));
     let reason = violation(&outcome, Guarantee::Agreement);
     assert!(
-        reason.starts_with("s1 panicked at ") && reason.ends_with(": out of tokens"),
+        reason.starts_with("a panic in s1 at ") && reason.ends_with(": out of tokens"),
         "{reason}"
     );
     assert!(reason.contains("lease.rs:"), "{reason}");

@@ -151,7 +151,8 @@ impl World {
         let reason = format!(
             "{client} trusts its lease of {lock} for too long: if it were cut off now, it would still \
              hold the lock at {}. By then the servers can have freed it{clocks}, because they sent \
-             their latest message at {} and the lease is {lease:?}",
+             their latest message at {} and the lease is {lease:?}. If they wait longer than that, \
+             report the whole time as the lease of the grant",
             now + left,
             now - age,
         );
