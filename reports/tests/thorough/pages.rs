@@ -7,6 +7,7 @@
 mod links;
 mod made;
 mod markdown;
+mod named;
 mod picture;
 mod shown;
 mod source_docs;

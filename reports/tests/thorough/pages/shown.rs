@@ -1,7 +1,7 @@
 //! Every output that a page shows is real: the commands of its `console` blocks are run, one after the
 //! other in one folder, and what they print is what stands there. A line `[...]` stands for any number of
-//! lines. A block of code with a `file=NAME` behind its language is put into that folder first. Commands that
-//! are only named, in `sh` blocks, are understood. What is made from the types is as it would be made now.
+//! lines. A block of code with a `file=NAME` behind its language is put into that folder first.
+//! The generated parts of a page must be current.
 
 use super::made::{LOCKS, lock_pages, with_made_parts};
 use super::markdown::code_blocks;
@@ -17,7 +17,7 @@ use std::process::Command;
 const GAP: &str = "[...]";
 
 /// The arguments of a line that calls Locklab, and whether cargo is to call it.
-fn arguments(line: &str) -> Option<(Vec<&str>, bool)> {
+pub(super) fn arguments(line: &str) -> Option<(Vec<&str>, bool)> {
     let cargo_calls = ["cargo run --release -- ", "cargo run --locked --release -- "];
     let by_cargo = cargo_calls.iter().find_map(|call| line.strip_prefix(call));
     let rest = by_cargo.or_else(|| line.strip_prefix("locklab "))?;
@@ -30,7 +30,7 @@ fn arguments(line: &str) -> Option<(Vec<&str>, bool)> {
 }
 
 /// The program, called as a page calls it: what it prints to be pasted begins in the same way.
-fn called(line: &str) -> Command {
+pub(super) fn called(line: &str) -> Command {
     let (arguments, by_cargo) = arguments(line).unwrap_or_else(|| panic!("`{line}` is not run"));
     let mut command = command(&arguments);
     if !by_cargo {
@@ -93,7 +93,7 @@ fn cut<'a>(expected: &[&'a str], lines: &[&'a str]) -> Vec<&'a str> {
 }
 
 /// The code of a `console` block with the outputs that its commands have.
-fn replayed(code: &str, folder: &Path) -> String {
+pub(super) fn replayed(code: &str, folder: &Path) -> String {
     let mut shown = String::new();
     let mut lines = code.lines().peekable();
     while let Some(line) = lines.next() {
@@ -113,6 +113,15 @@ fn replayed(code: &str, folder: &Path) -> String {
     shown
 }
 
+/// Saves the code of a block whose info string has `file=NAME`.
+pub(super) fn save_file(info: &str, code: &str, folder: &Path) {
+    if let Some((_, file)) = info.split_once(" file=") {
+        let path = folder.join(file);
+        std::fs::create_dir_all(path.parent().expect("it has one")).expect("it can be made");
+        std::fs::write(path, code).expect("it can be written");
+    }
+}
+
 /// A page with the outputs that its commands have.
 fn with_outputs(text: &str) -> String {
     let folder = tempfile::tempdir().expect("a folder");
@@ -120,9 +129,7 @@ fn with_outputs(text: &str) -> String {
     let mut end = 0;
     for block in code_blocks(text) {
         let code = &text[block.place.clone()];
-        if let Some((_, file)) = block.info.split_once(" file=") {
-            std::fs::write(folder.path().join(file), code).expect("it can be written");
-        }
+        save_file(&block.info, code, folder.path());
         if block.info == "console" {
             page += &text[end..block.place.start];
             page += &replayed(code, folder.path());
@@ -194,33 +201,11 @@ fn every_page_with_a_command_is_in_a_part() {
 }
 
 #[test]
-fn commands_that_pages_name_are_understood() {
-    let mut count = 0;
-    for page in all() {
-        for block in code_blocks(&page.text).into_iter().filter(|block| block.info == "sh") {
-            let lines = page.text[block.place].lines();
-            let lines = lines.map(|line| line.split(" #").next().unwrap_or_default());
-            let lines = lines.map(|line| line.split(" || ").next().unwrap_or_default());
-            for line in lines.flat_map(|line| line.split("&& ").map(str::trim)) {
-                if arguments(line).is_none() {
-                    continue;
-                }
-                // Whatever is wrong before it is told first.
-                let output = called(line).arg("--help").output().expect("the binary runs");
-                assert!(output.status.success(), "{}: `{line}`: {}", page.path, stderr(&output));
-                count += 1;
-            }
-        }
-    }
-    assert!(count > 20, "only {count} commands were tried");
-}
-
-#[test]
 fn scenarios_that_pages_show_can_be_read() {
     let mut count = 0;
     for page in all() {
         for block in code_blocks(&page.text) {
-            if let Some((_, file)) = block.info.split_once(" file=") {
+            if let Some(file) = block.info.strip_prefix("toml file=") {
                 let read = Scenario::from_toml(file, &page.text[block.place]);
                 assert!(read.is_ok(), "{}: {}", page.path, read.expect_err("wrong"));
                 count += 1;
