@@ -16,6 +16,9 @@ use std::hash::Hash;
 /// The number of combinations for one lock.
 const COMBINATIONS: u64 = 64;
 
+/// The number of further combinations in which an acquire is a try-lock.
+const WITHOUT_WAITING: u64 = 4;
+
 /// The number of combinations that are repeated with each action of an operator.
 const OPERATED: usize = 2;
 
@@ -27,7 +30,7 @@ const ACQUIRES: u8 = 8;
 pub fn combined_models(lock: &Description, size: ModelSize) -> Vec<ModelConfig<Erased>> {
     let default = lock.build.and_then(|build| build(lock, &Default::default(), None).ok());
     let applies = default.is_some_and(|it| it.specification().is_some()) || are_derived(lock);
-    let count = if applies { COMBINATIONS } else { 0 };
+    let count = if applies { COMBINATIONS + WITHOUT_WAITING } else { 0 };
     let mut models = Vec::from_iter((0..count).filter_map(|it| Combination(it).model(lock, size)));
     let mut seen = BTreeSet::new();
     models.retain(|model| seen.insert((model.setting.protocol.servers(), model.servers.clone())));
@@ -65,9 +68,14 @@ impl Combination {
         self.below(feature, 2) == 0
     }
 
-    /// Returns a value as it is written in a scenario file. The length of a time does not matter.
+    fn never_waits(&self) -> bool {
+        self.0 >= COMBINATIONS
+    }
+
+    /// Returns a value as it is written in a scenario file. Of a time, it matters only whether it is zero.
     fn value(&self, draw: &Draw) -> Option<&'static str> {
         match draw.from {
+            DrawnValues::PATIENCE if self.never_waits() => Some("0s"),
             DrawnValues::OneOf(values) => {
                 let mut values = values.to_vec();
                 values.sort_by_key(|value| value.parse::<u64>().ok());
@@ -83,7 +91,8 @@ impl Combination {
     fn model(&self, lock: &Description, size: ModelSize) -> Option<ModelConfig<Erased>> {
         let mut settings = Vec::new();
         let mut names = Vec::new();
-        for draw in lock.draws.iter().filter(|draw| self.has(draw.key)) {
+        let is_required = |draw: &Draw| self.never_waits() && draw.from == DrawnValues::PATIENCE;
+        for draw in lock.draws.iter().filter(|draw| self.has(draw.key) || is_required(draw)) {
             let text = self.value(draw)?;
             let value = match lock.settings.iter().find(|it| it.key == draw.key)?.values {
                 Values::Duration { .. } | Values::Word(_) => text.into(),
