@@ -49,10 +49,10 @@ fn an_erased_lock_runs_as_the_typed_one() {
     for lock in &shelf {
         let build = lock.build.expect("it has a family");
         let usual = build(lock, &Default::default(), None).expect("the usual settings are right");
-        assert!(locks::system_builder(&usual).is_some(), "its type is found again");
+        let typed = Simulator::of_builder(locks::system_builder(&usual).expect("it is built in"));
         for seed in 1..=3 {
-            let typed = Simulator::of_erased(&usual).run(&plan, seed, Recording::Everything);
-            let outcome = Simulator::new(usual.clone()).run(&plan, seed, Recording::Everything);
+            let typed = typed.run(&plan, seed, Recording::Everything);
+            let outcome = Simulator::of_erased(&usual).run(&plan, seed, Recording::Everything);
             assert!(typed == outcome, "{usual:?}, seed {seed}: {}", typed.hash);
         }
     }
