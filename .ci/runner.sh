@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Sourced by .ci/run and .ci/extended. Runs every step even if one fails, and prints a table of times at the end.
+# Sourced by .ci/run and .ci/release. Runs every step even if one fails, and prints a table of times at the end.
 
 # These would replace the flags in .cargo/config.toml, or make the tests rewrite their golden files.
 unset RUSTFLAGS RUSTDOCFLAGS LOCKLAB_REWRITE
@@ -7,9 +7,6 @@ unset RUSTFLAGS RUSTDOCFLAGS LOCKLAB_REWRITE
 export CI=true
 # A fresh clone gains nothing from incremental compilation.
 [ -d target/debug/incremental ] && [ -n "$(ls target/debug/incremental)" ] || export CARGO_INCREMENTAL=0
-
-# shellcheck disable=SC2034 # Both scripts read it.
-mapfile -t slow_tests < <(grep --invert-match '^#' .ci/slow-tests)
 
 scratch=$(mktemp -d)
 declare -A lanes=()

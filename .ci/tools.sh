@@ -18,6 +18,12 @@ need_virtual_time() {
     return 1
 }
 
+# The tests of the importer compare it with this version of Compose.
+install_compose() {
+    [ -x target/compose/bin/docker-compose ] || { need micromamba &&
+        micromamba create --yes --quiet --prefix "$PWD/target/compose" --override-channels --channel conda-forge docker-compose=5.5.1; }
+}
+
 # check_gofmt DIRECTORY...
 check_gofmt() {
     local changes

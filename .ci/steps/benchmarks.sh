@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Runs the benchmarks of `locklab test` and .ci/extended, and writes the tables of docs/benchmarks.md.
+# Runs the benchmarks of `locklab test`, and writes the tables of docs/benchmarks.md.
 # It takes most of a day on one core. Run it again to continue; another build of Locklab starts afresh.
 #
-#     .ci/benchmarks [applications | libraries | seeded | clusters | extended]...
+#     benchmarks.sh [applications | libraries | seeded | clusters]...
 #
-# It exits with 1 after a lost bug, a false alarm or a failed check. The table then shows that result too.
+# It exits with 1 after a lost bug or a false alarm. The table then shows that result too.
 # shellcheck disable=SC2329 # The parts are called by name.
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
 unset RUSTFLAGS LOCKLAB_REWRITE
 page=docs/benchmarks.md
@@ -79,11 +79,7 @@ clusters() {
         scenarios/library-bugs/clusters.py --locklab "$LOCKLAB" --work "$work/clusters" --jobs 1
 }
 
-extended() {
-    PASSED=$work/extended .ci/extended || failed=1
-}
-
-all=(applications libraries seeded clusters extended)
+all=(applications libraries seeded clusters)
 [ $# -gt 0 ] || set -- "${all[@]}"
 for part in "$@"; do
     [[ " ${all[*]} " == *" $part "* ]] || { echo "error: no part is named \`$part\`; choose from: ${all[*]}" >&2 && exit 2; }

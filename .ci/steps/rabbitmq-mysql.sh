@@ -26,7 +26,7 @@ expect() {
 }
 
 FORMS=0 scenarios/applications/run.sh celery-rabbitmq django-mysql || { tail --lines 40 "$WORK"/reports-*/*.txt && exit 1; }
-cargo test --locked --release --test thorough -- --ignored innodb_keeps mysql_has_each_anomaly mariadb_has_each_anomaly
+cargo test --locked --release --test campaigns -- --ignored innodb_keeps mysql_has_each_anomaly mariadb_has_each_anomaly
 cd "$WORK"
 for finding in reports-*/{celery-rabbitmq,django-mysql}-0/*/; do
     expect 1 'is still violated' replay "$finding"

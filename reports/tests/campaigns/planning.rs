@@ -1,6 +1,6 @@
 //! Which cases a test runs, and what it tells the user about them.
 
-use super::projects::is_installed;
+use super::is_installed;
 use super::{CHECK, NO_RETRY, Project, WORK};
 
 /// An application on Redis, whose worker is a script with the function `r` for a command.

@@ -1,7 +1,7 @@
 //! Violations that need no crash, and those that a lenient check would forgive.
 
+use super::is_installed;
 use super::planning::on_redis;
-use super::projects::is_installed;
 use super::{NO_RETRY, Project, WORK};
 
 #[test]

@@ -111,7 +111,7 @@ fn the_standard_cases_restart_a_server_while_the_workers_are_blocked_in_it() {
         ];
         Project::new(&edits).test("--first --faults restart", code, phrases);
     };
-    if super::projects::is_installed("redis") {
+    if super::is_installed("redis") {
         test("touch $SHARED_DIR/gave-up", 1, &["and a server crash", "BLPOP"]);
         test("true", 0, &[]);
     }
@@ -142,7 +142,7 @@ fn sql(client: &str) -> [String; 3] {
 
 #[test]
 fn a_durable_server_keeps_an_acknowledged_write_over_a_power_loss() {
-    if !["postgres", "redis"].into_iter().all(super::projects::is_installed) {
+    if !["postgres", "redis"].into_iter().all(super::is_installed) {
         return;
     }
     let redis = ["PING", "SET t 1", "GET t"].map(|it| format!("redis-cli -e -h redis {it}"));

@@ -4,7 +4,7 @@
 //! Valid inputs of every kind are changed in some places, of their values or of their bytes, and
 //! read. What can still be read is then used: written and read again, shown in every format, gated,
 //! merged, held against promises, played. Each input has a number. Five hundred of each kind are tried
-//! here, and five thousand in `.ci/campaigns`; more with `LOCKLAB_FUZZ=200000 cargo thorough fuzz`, so many of each
+//! here, and five thousand in `.ci/release`; more with `LOCKLAB_FUZZ=200000 cargo thorough fuzz`, so many of each
 //! kind. [Fuzz targets](../../../fuzz) call the same readers.
 
 mod mutate;

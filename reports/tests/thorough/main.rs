@@ -1,7 +1,7 @@
 //! The tests that take minutes: the comparison of everything against its baseline, every output that README and book show, the
 //! pages in a browser, comparisons in parts, and simulator and model held against each other.
 //!
-//! `cargo test` leaves them out; `cargo thorough` runs them. CI skips those in `.ci/slow-tests`.
+//! `cargo test` leaves them out; `cargo thorough` runs them, and so does CI.
 
 mod advice;
 mod applications;

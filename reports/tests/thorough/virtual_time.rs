@@ -264,7 +264,7 @@ fn a_simulated_lock_runs_its_own_scenarios_beside_a_library() {
 }
 
 #[test]
-#[ignore = "takes minutes; `.ci/extended` runs it"]
+#[ignore = "takes minutes; `.ci/release` runs it"]
 fn a_column_has_its_own_seeds_beside_a_library_and_the_gate_repeats_both() {
     let project = Project::plain();
     let both = compare_beside_a_library(&project, "", 0);

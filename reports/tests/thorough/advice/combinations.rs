@@ -72,7 +72,7 @@ fn the_advice_on_row_locks_is_consistent() {
 }
 
 #[test]
-#[ignore = "takes minutes; .ci/extended runs it"]
+#[ignore = "takes minutes; .ci/release runs it"]
 fn every_combination_of_answers_is_consistent() {
     check(&["postgres", "redis", "etcd", "kubernetes"], &["short", "long", "scheduled", "leader"]);
 }

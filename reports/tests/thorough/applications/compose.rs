@@ -1,7 +1,8 @@
 //! An imported project agrees with `docker-compose config`, and its workers live as in their containers.
 
 use super::Project;
-use super::projects::{app, is_installed, project, skip};
+use super::projects::{app, project};
+use super::{is_installed, skip};
 use serde_json::{Value, json};
 use std::process::Command;
 

@@ -91,7 +91,7 @@ fn an_entry_point_can_give_up_root() {
     let project = Project::new(&[NO_RETRY, (WORK, work)]);
     match is_root(&project) {
         true => project.test("", 3, &["exit code 1: 65534"]),
-        false => super::projects::skip("only root can change its user"),
+        false => super::skip("only root can change its user"),
     }
 }
 

@@ -2,7 +2,8 @@
 
 use super::Project;
 use super::compose::run_workers;
-use super::projects::{app, project, skip};
+use super::projects::{app, project};
+use super::skip;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;

@@ -1,9 +1,8 @@
 //! `locklab test DIR --new` on existing projects, and the settings that their `app.toml` needs.
 
 use super::generated_builds::calls;
-use super::{CHECK, Project, WORK};
+use super::{CHECK, Project, WORK, is_installed, skip};
 use std::fs;
-use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 
 /// A project in `shop/` with these files, and no `app.toml`.
@@ -21,23 +20,9 @@ pub(super) fn app(project: &Project) -> serde_json::Value {
     toml::from_str(&project.read("shop/app.toml")).unwrap()
 }
 
-/// CI installs every program that a test needs.
-pub(super) fn skip(why: &str) {
-    assert!(std::env::var_os("CI").is_none(), "CI must run this test, but {why}");
-    // The test harness would hide the output of `eprintln!`.
-    let test = std::thread::current();
-    writeln!(std::io::stderr(), "SKIPPED {}, because {why}", test.name().unwrap()).unwrap();
-}
-
 pub(super) fn add_invariant(project: &Project, check: &str) {
     let text = project.read("shop/app.toml");
     project.write("shop/app.toml", &format!("{text}[[invariant]]\nname = 'once'\n{check}\n"));
-}
-
-pub(super) fn is_installed(server: &str) -> bool {
-    let why_not = locklab::scenarios::real::recipe(server).unwrap().why_not();
-    why_not.iter().for_each(|why| skip(&format!("{server} is {why}")));
-    why_not.is_none()
 }
 
 const COMPOSE: &str = r#"

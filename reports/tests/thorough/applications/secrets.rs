@@ -78,7 +78,7 @@ fn no_error_has_a_secret() {
 
 #[test]
 fn a_server_takes_any_password_from_any_file() {
-    if !super::projects::is_installed("redis") {
+    if !super::is_installed("redis") {
         return;
     }
     for password in [

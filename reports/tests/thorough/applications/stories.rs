@@ -1,6 +1,6 @@
 //! What a finding tells its reader, and the files in which it is saved.
 
-use super::projects::is_installed;
+use super::is_installed;
 use super::{CHECK, Project, WORK};
 use locklab::scenarios::test_report::TestReport;
 

@@ -56,7 +56,7 @@ fn assert_nothing_worse(lock: &str) {
 macro_rules! long_searches {
     ($($test:ident: $lock:literal),*) => {$(
         #[test]
-        #[ignore = "takes up to 20 minutes; `.ci/extended` runs it"]
+        #[ignore = "takes up to 20 minutes; `.ci/release` runs it"]
         fn $test() {
             assert_nothing_worse($lock);
         }
