@@ -8,6 +8,9 @@
 //! madsim intercepts only calls to the C library. `rand` 0.8 makes the system call itself, so its
 //! `thread_rng` stays random.
 
+#[cfg(all(madsim, target_os = "linux"))]
+mod private_overrides;
+
 #[cfg(madsim)]
 pub(crate) use madsim_runtime::{Follower, enter};
 #[cfg(not(madsim))]
