@@ -1,1 +1,3 @@
-../scripts/install-servers.sh
+#!/usr/bin/env bash
+# The released path of this script.
+exec "$(dirname "${BASH_SOURCE[0]}")/../scripts/install-servers.sh" "$@"

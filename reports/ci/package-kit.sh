@@ -1,1 +1,3 @@
-../packaging/package-kit.sh
+#!/usr/bin/env bash
+# The released path of this script.
+exec "$(dirname "${BASH_SOURCE[0]}")/../packaging/package-kit.sh" "$@"

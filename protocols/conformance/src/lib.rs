@@ -11,6 +11,7 @@
 //! | [`restarts`] | the sync after a crash between a write and its sync |
 //! | [`worlds`] | hashes of small runs with many faults |
 
+pub mod programs;
 pub mod promises;
 pub mod restarts;
 pub mod transcripts;

@@ -8,6 +8,7 @@ pub mod guests;
 pub use aliases::current_name;
 
 use crate::scenario::{KnownLocks, Scenario, add_selected_exceptions};
+use locklab_catalogue::GENERAL;
 use locklab_protocols::family::Description;
 use locklab_protocols::locks;
 use locklab_protocols::text::UsageError;
@@ -29,87 +30,6 @@ pub struct CatalogueFile {
     pub path: String,
     /// The text.
     pub text: &'static str,
-}
-
-macro_rules! files {
-    ($($name:literal)*) => {
-        /// The names and texts of the scenarios that apply to locks of several families.
-        const GENERAL: &[(&str, &str)] = &[
-            $(($name, include_str!(concat!("../catalogue/", $name, ".toml"))),)*
-        ];
-    };
-}
-
-files! {
-    "calm"
-    "many-clients"
-    "scheduled-job-behind-a-lock"
-    "lease-or-lock"
-    "payment"
-    "payment-by-a-late-holder"
-    "elected-leader-paused"
-    "cache-rebuilt"
-    "section-longer-than-lease"
-    "fractional-lease"
-    "two-locks-own-order"
-    "two-locks-global-order"
-    "reentrant"
-    "writer-among-readers"
-    "check-then-pause"
-    "pause-then-check"
-    "pause-without-check"
-    "pause-within-lease"
-    "gc-pause-past-lease"
-    "gc-pause-past-lease-unfenced"
-    "stale-reader-write-fence"
-    "stale-reader-full-fence"
-    "delayed-write"
-    "delayed-write-unfenced"
-    "delayed-write-within-lease"
-    "delayed-write-outlives-its-writer"
-    "lock-delay-covers-late-write"
-    "lock-delay-too-short"
-    "slow-holder"
-    "holder-crash"
-    "holder-gone"
-    "reply-to-previous-incarnation"
-    "naive-stranded-lock"
-    "foreign-release"
-    "cut-both-ways"
-    "cut-one-way"
-    "partition-sides"
-    "partition-halves"
-    "partition-bridge"
-    "partition-majorities-ring"
-    "loss"
-    "duplicate"
-    "delay"
-    "reorder"
-    "free-after-late-grants"
-    "free-after-lost-replies"
-    "server-pause"
-    "server-crash"
-    "server-power-failure"
-    "server-power-failure-unsynced"
-    "server-wiped"
-    "token-counter-reset"
-    "counters-beyond-32-bits"
-    "disk-stall"
-    "disk-lie"
-    "storage-crash"
-    "clock-jump-forward"
-    "clock-jump-forward-monotonic"
-    "clock-jump-back"
-    "clock-jump-back-within-lease"
-    "clock-strobe"
-    "clock-freeze"
-    "clock-rates-within-margin"
-    "clock-rates-beyond-margin"
-    "clock-jump-of-clients"
-    "clock-rates-of-clients"
-    "leader-cut-off-and-back"
-    "session-ended-by-operator"
-    "lock-record-deleted"
 }
 
 macro_rules! async_files {
@@ -271,12 +191,12 @@ mod tests {
 
     #[test]
     fn every_file_of_the_directory_is_in_the_catalogue() {
-        let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("catalogue");
+        let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../catalogue");
         let entries = std::fs::read_dir(directory).expect("the catalogue is there");
         let files = entries.map(|entry| entry.expect("it can be listed").file_name());
         let files: BTreeSet<String> = files.map(|name| name.into_string().expect("text")).collect();
         let listed = GENERAL.iter().map(|(name, _)| format!("{name}.toml"));
-        assert_eq!(files, listed.collect());
+        assert_eq!(files, listed.chain(["Cargo.toml", "lib.rs"].map(String::from)).collect());
     }
 
     #[test]

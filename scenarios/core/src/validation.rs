@@ -29,8 +29,7 @@ use std::fmt;
 use std::sync::LazyLock;
 
 static RESULTS: LazyLock<Vec<Evidence>> = LazyLock::new(|| {
-    serde_json::from_str(include_str!("../validation/results.json"))
-        .expect("the built-in results are tested")
+    serde_json::from_str(locklab_validation::RESULTS).expect("the built-in results are tested")
 });
 
 /// Returns the results that were recorded for this version of Locklab.

@@ -37,9 +37,6 @@ mod clock;
 mod commands;
 pub mod conformance;
 mod deployment;
-#[doc(hidden)]
-#[path = "../kits/rust/src/lib.rs"]
-pub mod kit;
 pub mod library_test;
 mod placeholder;
 #[doc(hidden)]
@@ -68,6 +65,8 @@ mod wall_clock;
 
 pub use adapter::{ADAPTER_FILE, Adapter, AdapterFile};
 pub use locklab_host::{RealError, RealLock, RealServer, line_protocol};
+#[doc(hidden)]
+pub use locklab_kits::rust as kit;
 pub use recipe::{ClientTarget, Durability, FailoverCommand, ProcessRecipe, Recipe, ServerCheck};
 pub use results::RealResults;
 pub use scaled::scaled;

@@ -12,7 +12,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-const SCRIPT: &str = include_str!("../servers/install.sh");
+const SCRIPT: &str = locklab_servers::INSTALL_SCRIPT;
 
 /// The file that marks a complete installation. Conda's cannot be moved into place afterwards.
 const COMPLETE: &str = "complete";

@@ -2,61 +2,12 @@
 
 use super::recipe::Recipe;
 use super::server_version;
+use locklab_adapters::SCENARIOS;
 use locklab_protocols::text::UsageError;
 use locklab_scenarios_core::scenario::{KnownLocks, Scenario};
+use locklab_servers::RECIPES;
 use locklab_sim::names::unknown;
 use std::path::Path;
-
-macro_rules! files {
-    ($constant:ident, $folder:literal: $($name:literal)*) => {
-        const $constant: &[(&str, &str)] = &[
-            $(($name, include_str!(concat!($folder, $name, ".toml"))),)*
-        ];
-    };
-}
-
-files! {
-    RECIPES, "../servers/":
-    "redis"
-    "redis-synced"
-    "redis-sentinel"
-    "redis-sentinel-three"
-    "redis-cluster"
-    "redis-five"
-    "valkey"
-    "memcached"
-    "postgres"
-    "postgres-standby"
-    "patroni"
-    "pgbouncer"
-    "mariadb"
-    "mysql"
-    "mongodb"
-    "mongodb-three"
-    "etcd"
-    "etcd-three"
-    "zookeeper"
-    "zookeeper-three"
-    "zookeeper-stock"
-    "consul"
-    "consul-three"
-    "hazelcast"
-    "nats-three"
-    "rabbitmq"
-    "kubernetes"
-    "moto"
-}
-
-files! {
-    SCENARIOS, "../adapters/scenarios/":
-    "server-restart"
-    "connection-reset"
-    "half-open"
-    "pause-and-reset"
-    "operator-flush"
-    "leader-gone"
-    "leader-gone-unreplicated"
-}
 
 /// The text of a recipe that comes with Locklab.
 ///

@@ -17,14 +17,6 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 /// when the last of them goes.
 static SITES: Mutex<u32> = Mutex::new(0);
 
-/// The modules that help to write adapters in some languages, by their file names.
-const KITS: &[(&str, &str)] = &[
-    ("locklab_adapter.py", include_str!("../kits/python/locklab_adapter.py")),
-    ("locklab-sources.js", include_str!("../kits/node/locklab-sources.js")),
-    ("locklab_sources.py", include_str!("../kits/python/locklab_sources.py")),
-    ("locklab-adapter.js", include_str!("../kits/node/locklab-adapter.js")),
-];
-
 /// Locklab's directory in the user's cache.
 pub(crate) fn cache_directory() -> Option<PathBuf> {
     let variable = |name| std::env::var_os(name).map(PathBuf::from).filter(|it| it.is_absolute());
@@ -81,7 +73,7 @@ impl Site {
         for folder in ["prepared", "kits"] {
             std::fs::create_dir(site.path(folder)).map_err(RealError::io("make a folder"))?;
         }
-        for (name, text) in KITS {
+        for (name, text) in locklab_kits::MODULES {
             let file = site.path("kits").join(name);
             std::fs::write(file, text).map_err(RealError::io("write a file"))?;
         }

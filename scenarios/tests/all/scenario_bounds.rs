@@ -88,7 +88,7 @@ fn as_of_all(found: BTreeSet<String>) -> BTreeSet<String> {
 fn every_number_of_the_format_has_bounds() {
     let mut found = BTreeSet::new();
     let written = catalogue::all().iter().map(Scenario::to_toml).collect::<Vec<String>>();
-    let cancel = include_str!("../../catalogue-async/cancelled-releases.toml");
+    let cancel = include_str!("../../core/catalogue-async/cancelled-releases.toml");
     for text in written.iter().map(String::as_str).chain([WHOLE, cancel]) {
         whole_numbers("", &toml::from_str(text).expect("TOML"), &mut found);
     }

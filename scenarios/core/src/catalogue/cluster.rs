@@ -19,7 +19,7 @@ const VARIANT: &str = "-led-by-";
 
 macro_rules! files {
     ($($name:literal)*) => {
-        /// Their names and texts. A build without the built-in locks needs them too.
+        /// Their names and texts. These are copies, for a build without the built-in locks.
         pub(super) const FILES: &[(&str, &str)] = &[
             $(($name, include_str!(concat!("../../catalogue-cluster/", $name, ".toml"))),)*
         ];
@@ -164,9 +164,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn all_scenarios_of_raft_are_listed() {
+    fn all_scenarios_of_raft_are_copied_and_listed() {
         let of_raft = crate::catalogue::files().into_iter().filter(|it| it.path.contains("/raft/"));
-        assert_eq!(Vec::from_iter(of_raft.map(|it| (it.name, it.text))), FILES);
+        assert!(
+            of_raft.map(|it| (it.name, it.text)).eq(FILES.iter().copied()),
+            "copy Raft's scenarios to scenarios/core/catalogue-cluster, and list them in this file"
+        );
     }
 
     #[test]

@@ -7,6 +7,7 @@ use super::Hazard;
 use super::measured::Violation;
 use super::trial::Trial;
 use crate::scenario::Scenario;
+use locklab_validation::counterexamples;
 
 /// A known violation of a product's library.
 #[derive(Clone, Copy, Debug)]
@@ -26,19 +27,13 @@ pub struct KnownViolation {
     job_ms: u64,
 }
 
-macro_rules! embed {
-    ($name:literal) => {
-        ($name, include_str!(concat!("../../validation/counterexamples/", $name, ".toml")))
-    };
-}
-
 /// All known violations.
 pub const VIOLATIONS: [KnownViolation; 8] = [
     KnownViolation {
         product: "postgres",
         hazard: Hazard::Partition,
         lease_ms: None,
-        file: embed!("postgres-partition-at-grant"),
+        file: counterexamples::POSTGRES_PARTITION_AT_GRANT,
         seed: 1,
         fault: "a partition of 20 min swallows the acknowledgement of the grant",
         size_ms: 1_200_000,
@@ -48,7 +43,7 @@ pub const VIOLATIONS: [KnownViolation; 8] = [
         product: "kazoo",
         hazard: Hazard::Restart,
         lease_ms: Some(10_000),
-        file: embed!("kazoo-outage"),
+        file: counterexamples::KAZOO_OUTAGE,
         seed: 1,
         fault: "the client sleeps through the end of a 35 s outage",
         size_ms: 35_000,
@@ -58,7 +53,7 @@ pub const VIOLATIONS: [KnownViolation; 8] = [
         product: "etcd-mutex",
         hazard: Hazard::Partition,
         lease_ms: Some(60_000),
-        file: embed!("etcd-mutex-late-grant"),
+        file: counterexamples::ETCD_MUTEX_LATE_GRANT,
         seed: 2,
         fault: "a partition of 65 s holds back the grant",
         size_ms: 65_000,
@@ -68,7 +63,7 @@ pub const VIOLATIONS: [KnownViolation; 8] = [
         product: "etcd-mutex",
         hazard: Hazard::Pause,
         lease_ms: Some(60_000),
-        file: embed!("etcd-mutex-short-pause"),
+        file: counterexamples::ETCD_MUTEX_SHORT_PAUSE,
         seed: 1,
         fault: "the holder pauses for 7 s before its first keep-alive",
         size_ms: 7_000,
@@ -78,7 +73,7 @@ pub const VIOLATIONS: [KnownViolation; 8] = [
         product: "client-go",
         hazard: Hazard::Partition,
         lease_ms: Some(15_000),
-        file: embed!("client-go-late-election"),
+        file: counterexamples::CLIENT_GO_LATE_ELECTION,
         seed: 2,
         fault: "a partition of 22 s holds back the result of the election",
         size_ms: 22_000,
@@ -88,7 +83,7 @@ pub const VIOLATIONS: [KnownViolation; 8] = [
         product: "redis-py",
         hazard: Hazard::Partition,
         lease_ms: Some(10_000),
-        file: embed!("redis-py-late-grant"),
+        file: counterexamples::REDIS_PY_LATE_GRANT,
         seed: 2,
         fault: "a partition of 4.8 s holds back the grant",
         size_ms: 4_800,
@@ -98,7 +93,7 @@ pub const VIOLATIONS: [KnownViolation; 8] = [
         product: "redsync",
         hazard: Hazard::Failover,
         lease_ms: Some(8_000),
-        file: embed!("redsync-one-server-vanishes"),
+        file: counterexamples::REDSYNC_ONE_SERVER_VANISHES,
         seed: 1,
         fault: "one server vanishes, and the acquire waits 5 s for it",
         size_ms: 0,

@@ -19,8 +19,7 @@ pub const FAULTS: [(&str, Hazard); 4] = [
 ];
 
 static BUILT_IN: LazyLock<Vec<Measurement>> = LazyLock::new(|| {
-    serde_json::from_str(include_str!("../../validation/limits.json"))
-        .expect("the built-in measurements are tested")
+    serde_json::from_str(locklab_validation::LIMITS).expect("the built-in measurements are tested")
 });
 
 /// Returns the measurements of this version of Locklab.

@@ -89,7 +89,7 @@ fn one() -> u8 {
 impl Pair {
     /// Returns the pairs of the built-in profiles and adapters.
     pub fn built_in() -> Vec<Self> {
-        Self::parse_all("pairs.toml", include_str!("../../validation/pairs.toml"))
+        Self::parse_all("pairs.toml", locklab_validation::PAIRS)
             .expect("the built-in pairs are tested")
     }
 

@@ -17,8 +17,8 @@ const PROBED_WITHIN: Duration = Duration::from_secs(30);
 /// The current script for each `kit/build.sh` that was released with a cache that could be stale,
 /// by the [`fingerprint`] of that script. Projects keep the copy that they were created with.
 const REPLACED_SCRIPTS: [(u64, &str); 2] = [
-    (0x7490_144c_d849_4689, include_str!("../../kits/go/build.sh")),
-    (0x827a_46b2_4ad5_543a, include_str!("../../kits/java/build.sh")),
+    (0x7490_144c_d849_4689, locklab_kits::GO_BUILD_SCRIPT),
+    (0x827a_46b2_4ad5_543a, locklab_kits::JAVA_BUILD_SCRIPT),
 ];
 
 /// FNV-1a.

@@ -109,21 +109,21 @@ fn make_project(files: &mut BTreeMap<&str, String>, template: &str, name: &str) 
         rename_library(text, name);
     }
     let (command, file, test, ignored) = if files.contains_key("adapter.py") {
-        let test = include_str!("../../kits/python/template/test_lock.py");
+        let test = locklab_kits::PYTHON_TEST;
         ("python3 -m unittest", "test_lock.py", test, "__pycache__/\n.venv/")
     } else if files.contains_key("adapter.js") {
         let package = serde_json::json!({
             "name": format!("{name}-adapter"), "private": true, "scripts": { "test": "node --test" }
         });
         files.insert("package.json", format!("{package:#}\n"));
-        let test = include_str!("../../kits/node/example/lock.test.js");
+        let test = locklab_kits::NODE_TEST;
         ("npm test", "lock.test.js", test, "node_modules/")
     } else if files.contains_key("go.mod") {
-        let test = include_str!("../../kits/go/example/main_test.go");
+        let test = locklab_kits::GO_TEST;
         ("go test", "main_test.go", test, "/adapter")
     } else if let Some(pom) = files.get_mut("pom.xml") {
         *pom = pom.replace("  </dependencies>", JUNIT);
-        let test = include_str!("../../kits/java/example/src/test/java/LockTest.java");
+        let test = locklab_kits::JAVA_TEST;
         ("mvn test", "src/test/java/LockTest.java", test, "/java.args\n/target/")
     } else {
         for (shipped, manifest) in
@@ -139,7 +139,7 @@ fn make_project(files: &mut BTreeMap<&str, String>, template: &str, name: &str) 
                 r#"build = ["cargo", "build", "--release", "--quiet", "--target-dir", "target"]"#;
             description.replace_range(start..end, &format!("{build}\n"));
         }
-        ("cargo test", "tests/lock.rs", include_str!("../../kits/rust/lock.rs"), "/target/")
+        ("cargo test", "tests/lock.rs", locklab_kits::RUST_TEST, "/target/")
     };
     files.insert(file, test.to_owned());
     let findings = "# The other findings are regression tests.\n/findings/not-bugs/";
@@ -188,7 +188,7 @@ mod tests {
     #[test]
     fn every_copy_has_its_own_name_and_server_and_a_test() {
         let root = tempfile::tempdir().unwrap();
-        for (template, files) in ADAPTERS {
+        for (template, files) in &*ADAPTERS {
             let directory = root.path().join(template).join("My Lock");
             new_project(template, Some("postgres"), &directory).unwrap();
             let about = Adapter::load(&directory, &[]).unwrap().about;

@@ -190,12 +190,13 @@ fn scenario_files() -> Vec<String> {
     let locks = super::lock_folders().into_iter();
     let locks = locks.map(|lock| super::lock_directory(&lock).join("scenarios"));
     let folders = std::iter::once(tree.join("scenarios/catalogue")).chain(locks);
-    let folders = folders.chain([tree.join("scenarios/catalogue-async")]);
+    let folders = folders.chain([tree.join("scenarios/core/catalogue-async")]);
     let mut texts = Vec::new();
     for folder in folders {
         let entries = std::fs::read_dir(folder).into_iter().flatten();
         let mut files: Vec<PathBuf> =
             entries.map(|entry| entry.expect("it can be read").path()).collect();
+        files.retain(|file| !file.ends_with("Cargo.toml") && !file.ends_with("lib.rs"));
         files.sort_unstable();
         texts.extend(files.iter().map(|file| std::fs::read_to_string(file).expect("it is text")));
     }
