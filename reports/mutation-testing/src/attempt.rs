@@ -204,6 +204,7 @@ mod tests {
 
     #[test]
     fn a_trial_that_is_cut_off_keeps_what_it_found_and_says_how_it_ended() {
+        locklab_conformance::need_programs!("sh cat chmod head sleep");
         let cut_off = |does: &str, seconds| {
             let trial = after_seven_runs(does, seconds).expect("it counts");
             assert_eq!(trial.catalogue.runs, 7);
@@ -222,6 +223,7 @@ mod tests {
 
     #[test]
     fn one_that_was_killed_or_cannot_be_made_is_no_trial() {
+        locklab_conformance::need_programs!("sh cat chmod");
         assert!(matches!(after_seven_runs("kill -KILL $$", 100), Err(TrialError::Killed(_))));
         let refused = after_seven_runs("echo 'no such lock' >&2; exit 2", 100);
         assert_eq!(refused, Err(TrialError::Impossible("T1: no such lock".to_owned())));

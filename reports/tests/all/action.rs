@@ -42,6 +42,7 @@ fn comment(folder: &Path) {
 
 #[test]
 fn the_action_gates_and_keeps_one_comment() {
+    locklab_conformance::need_programs!("bash cat cksum head mkdir rm sed tee");
     let folder = tempfile::tempdir().expect("a folder");
     let folder = folder.path();
     let write = |name: &str, text: &str| fs::write(folder.join(name), text).expect("written");

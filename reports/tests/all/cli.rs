@@ -1,9 +1,12 @@
 //! The `locklab` binary, as a shell sees it.
 
+#[cfg(unix)]
+use crate::children::{finish, send};
 use crate::program::{command, listens, locklab, stderr, stdout};
 use locklab::report::{Report, ReportVerdict};
+#[cfg(unix)]
+use nix::sys::signal::Signal::{SIGINT, SIGKILL};
 use std::path::Path;
-use std::process::Command;
 
 /// A selection in which something breaks as expected and nothing else does.
 const SMALL: [&str; 9] = [
@@ -292,16 +295,14 @@ fn what_is_stopped_leaves_a_marked_report_or_none() {
     use std::process::Stdio;
     let folder = tempfile::tempdir().expect("a folder");
     let file = path(&folder, "report.json");
-    for (signal, code) in [("KILL", None), ("INT", Some(130))] {
+    for (signal, code) in [(SIGKILL, None), (SIGINT, Some(130))] {
         let long = ["compare", "--seeds", "1000000", "--protocol", "ttl", "--json", &file];
-        let mut running =
+        let running =
             command(&long).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("starts");
         std::thread::sleep(std::time::Duration::from_millis(700));
         listens(running.id(), 2);
-        let id = running.id().to_string();
-        let sent = Command::new("kill").args(["-s", signal, &id]).status().expect("kill runs");
-        assert!(sent.success());
-        assert_eq!(running.wait().expect("ends").code(), code);
+        send(&running, signal);
+        assert_eq!(finish(running).status.code(), code);
         let left: &[&str] = if code.is_some() { &["report.json"] } else { &[] };
         assert_eq!(names(folder.path()), left, "no half a file");
     }
@@ -322,9 +323,8 @@ fn a_stopped_comparison_shows_what_is_there() {
         command(&long).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("starts");
     std::thread::sleep(std::time::Duration::from_millis(700));
     listens(running.id(), 2);
-    let id = running.id().to_string();
-    assert!(Command::new("kill").args(["-s", "INT", &id]).status().expect("kill runs").success());
-    let output = running.wait_with_output().expect("ends");
+    send(&running, SIGINT);
+    let output = finish(running);
     assert_eq!(output.status.code(), Some(130));
     let page = stdout(&output);
     assert!(page.starts_with("PARTIAL: interrupted after "), "{page}");

@@ -3,6 +3,8 @@
 
 #[cfg(unix)]
 mod action;
+#[cfg(unix)]
+mod children;
 mod cli;
 mod gate;
 mod hints;
@@ -17,3 +19,5 @@ mod program;
 mod report_wording;
 mod search;
 mod shared_options;
+#[cfg(target_os = "linux")]
+mod signals;

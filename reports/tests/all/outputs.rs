@@ -1,13 +1,14 @@
-//! Where results go: pipes, devices, links, full disks, two outputs at one place, and somebody who asks
-//! for an end.
+//! Where results go: pipes, devices, links, full disks, and two outputs at one place.
 
-use crate::program::{command, listens, locklab_in, stderr, stdout};
-use locklab::report::Report;
+use crate::children::{in_background, output_of};
+use crate::program::{command, locklab_in, stderr, stdout};
+use nix::sys::stat::Mode;
+use nix::unistd::mkfifo;
 use std::fs;
-use std::io::{BufRead, BufReader, Read};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
+use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::{Command, Output};
 
 /// A folder with a small report, `r.json`.
 fn folder() -> tempfile::TempDir {
@@ -22,26 +23,28 @@ fn read(folder: &Path, name: &str) -> String {
     fs::read_to_string(folder.join(name)).unwrap_or_else(|why| panic!("{name}: {why}"))
 }
 
-/// A shell's command in a folder, in which `locklab` is the binary. What would wait for ever ends after
-/// a minute.
+/// Runs a shell's command in a directory, with `locklab` as the binary. Every Unix has `/bin/sh`, and
+/// the command can use only its built-in commands.
 fn shell(folder: &Path, line: &str) -> Output {
-    let binary = env!("CARGO_BIN_EXE_locklab");
-    let line = format!("locklab() {{ timeout 60 '{binary}' \"$@\"; }}; {line}");
-    Command::new("sh").args(["-c", &line]).current_dir(folder).output().expect("a shell")
+    let line = format!("locklab() {{ \"$0\" \"$@\"; }}; {line}");
+    let mut shell = Command::new("/bin/sh");
+    shell.args(["-c", &line, env!("CARGO_BIN_EXE_locklab")]).env("PATH", "/nonexistent");
+    output_of(shell.current_dir(folder).process_group(0))
 }
 
 #[test]
 fn a_pipe_gets_the_whole_report() {
     let folder = folder();
-    let made = Command::new("mkfifo").arg(folder.path().join("pipe")).status();
-    assert!(made.expect("mkfifo runs").success());
-    // Between the look at the pipe and the report lies the work.
-    let run = "locklab run calm --protocol ttl --seeds 20 --quiet --json";
-    let read_by =
-        format!("cat pipe > copy.json & {run} pipe; code=$?; wait; {run} r.json; exit $code");
-    let output = shell(folder.path(), &read_by);
-    assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
-    assert_eq!(read(folder.path(), "copy.json"), read(folder.path(), "r.json"));
+    let pipe = folder.path().join("pipe");
+    mkfifo(&pipe, Mode::S_IRWXU).expect("a pipe");
+    let copy = in_background(|| fs::read_to_string(pipe).expect("text"));
+    // The runs separate the check of the pipe from the writing of the report.
+    for file in ["pipe", "r.json"] {
+        let run = ["run", "calm", "--protocol", "ttl", "--seeds", "20", "--quiet", "--json", file];
+        let output = output_of(command(&run).current_dir(folder.path()));
+        assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
+    }
+    assert_eq!(copy(), Some(read(folder.path(), "r.json")));
 }
 
 #[test]
@@ -52,7 +55,7 @@ fn standard_output_and_open_files_get_theirs_one_after_the_other() {
     let both = format!("{report}{tables}");
     shell(folder.path(), "locklab report r.json --json /dev/stdout > both.txt");
     assert_eq!(read(folder.path(), "both.txt"), both);
-    let piped = shell(folder.path(), "locklab report r.json --json /dev/fd/1 | cat");
+    let piped = shell(folder.path(), "locklab report r.json --json /dev/fd/1");
     assert_eq!(stdout(&piped), both);
     let third = "echo first > third; locklab report r.json --json /dev/fd/3 3>> third";
     assert_eq!(stdout(&shell(folder.path(), third)), tables);
@@ -159,7 +162,7 @@ fn a_full_disk_costs_only_what_was_to_be_on_it() {
     // Notes are no results.
     let notes = "locklab run calm --protocol ttl --seeds 1 --json seen.json 2> /dev/full";
     assert_eq!(shell(folder.path(), notes).status.code(), Some(0));
-    assert!(Report::from_json(&read(folder.path(), "seen.json")).is_ok());
+    assert!(locklab::report::Report::from_json(&read(folder.path(), "seen.json")).is_ok());
     for help in ["--help", "--version", "list goals"] {
         let output = shell(folder.path(), &format!("locklab {help} > /dev/full"));
         assert_eq!(output.status.code(), Some(2), "{help}");
@@ -178,7 +181,7 @@ fn an_artifact_that_cannot_be_written_is_as_it_was() {
         let from = entry.expect("a file").path();
         fs::copy(&from, found.join(from.file_name().expect("a name"))).expect("copied");
     }
-    fs::write(found.join("notes.md"), "mine").expect("written");
+    fs::write(found.join("notes.md"), "mine\n").expect("written");
     // So that the new scenario is another text, however small the failure is already.
     let scenario = format!("# As it was.\n{}", read(&found, "scenario.toml"));
     fs::write(found.join("scenario.toml"), scenario).expect("written");
@@ -198,8 +201,9 @@ fn an_artifact_that_cannot_be_written_is_as_it_was() {
     assert_eq!(cramped.status.code(), Some(2), "{cramped:?}");
     assert!(stderr(&cramped).contains("cannot write `found`"), "{cramped:?}");
     assert_eq!(files(), before);
-    let output =
-        shell(folder.path(), "cd found && locklab shrink . --runs 50 --quiet && cat notes.md");
+    let inside =
+        r#"cd found && locklab shrink . --runs 50 -q && read -r it < notes.md && printf "$it""#;
+    let output = shell(folder.path(), inside);
     assert_eq!(output.status.code(), Some(0), "{output:?}");
     assert!(stdout(&output).ends_with("mine"), "whoever stands in the folder still does");
     let after = files();
@@ -210,108 +214,6 @@ fn an_artifact_that_cannot_be_written_is_as_it_was() {
     assert_ne!(after, before);
     assert_eq!(found.metadata().expect("it is there").ino(), node);
     assert_eq!(fs::read_dir(folder.path()).expect("a folder").count(), 1, "nothing else is left");
-}
-
-/// Returns true if whoever started a process lets it ignore the end of its terminal (SIGHUP).
-#[cfg(target_os = "linux")]
-fn outlives_its_terminal(process: &str) -> bool {
-    let status = fs::read_to_string(format!("/proc/{process}/status")).expect("it runs");
-    let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:")).expect("a mask");
-    u64::from_str_radix(ignored.trim(), 16).expect("a mask") & 1 == 1
-}
-
-#[cfg(target_os = "linux")]
-#[test]
-fn whoever_asks_for_an_end_gets_an_answer_and_what_there_is() {
-    let folder = tempfile::tempdir().expect("a folder");
-    for (signal, number) in [("INT", 2), ("TERM", 15), ("HUP", 1)] {
-        if signal == "HUP" && outlives_its_terminal("self") {
-            // Then what they start does so, too.
-            eprintln!("skipped: the tests themselves run under nohup");
-            continue;
-        }
-        let file = format!("{signal}.json");
-        let mut long = command(&["compare", "--seeds", "1000000", "--quiet", "--json", &file]);
-        long.current_dir(folder.path()).stdout(Stdio::null()).stderr(Stdio::piped());
-        let mut running = long.spawn().expect("starts");
-        listens(running.id(), number);
-        let id = running.id().to_string();
-        assert!(Command::new("kill").args(["-s", signal, &id]).status().expect("runs").success());
-        let mut told = BufReader::new(running.stderr.take().expect("piped"));
-        let mut answer = String::new();
-        told.read_line(&mut answer).expect("a line");
-        assert!(answer.starts_with("stopping and printing partial results"), "{signal}: {answer}");
-        assert!(
-            answer.contains("partial results; press Ctrl-C again to exit immediately"),
-            "{answer}"
-        );
-        told.read_to_string(&mut answer).expect("text");
-        assert_eq!(running.wait().expect("ends").code(), Some(130), "{signal}: {answer}");
-        let report = Report::from_json(&read(folder.path(), &file)).expect("a report");
-        assert!(report.partial.is_some(), "{signal}");
-    }
-}
-
-/// Sends a process a signal once it has a handler for it, and returns its exit code.
-#[cfg(target_os = "linux")]
-fn ended_by(mut running: std::process::Child, (signal, number): (&str, u32)) -> Option<i32> {
-    listens(running.id(), number);
-    let id = running.id().to_string();
-    assert!(Command::new("kill").args(["-s", signal, &id]).status().expect("runs").success());
-    running.wait().expect("ends").code()
-}
-
-/// One run may take for days, and somebody who has seen enough does not wait for it.
-#[cfg(target_os = "linux")]
-#[test]
-fn a_run_ends_in_its_middle_when_it_is_asked_to() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let century = "name = \"century\"\nheal_at = \"1day\"\nsettle = \"36500days\"\n";
-    fs::write(folder.path().join("century.toml"), century).expect("written");
-    fs::write(folder.path().join("trace"), "of an earlier run").expect("written");
-    let outputs = ["--trace", "trace", "--html", "page", "--json", "report"];
-    let run = [&["run", "century.toml", "--protocol", "ttl"][..], &outputs].concat();
-    let compare = ["compare", "--scenario", "century.toml", "--protocol", "ttl", "--seeds", "2"];
-    for (arguments, signal) in [(&run[..], ("INT", 2)), (&compare, ("TERM", 15))] {
-        let mut long = command(arguments);
-        long.current_dir(folder.path()).stdout(Stdio::null()).stderr(Stdio::null());
-        assert_eq!(ended_by(long.spawn().expect("starts"), signal), Some(130), "{arguments:?}");
-    }
-    let mut names: Vec<_> = fs::read_dir(folder.path())
-        .expect("a folder")
-        .map(|file| file.expect("a file").file_name())
-        .collect();
-    names.sort();
-    assert_eq!(names, ["century.toml", "report", "trace"], "nothing is half written");
-    assert_eq!(read(folder.path(), "trace"), "of an earlier run");
-    let report = Report::from_json(&read(folder.path(), "report")).expect("a report");
-    assert!(report.sampled().all(|cell| cell.reason.contains("an interrupt was received")));
-}
-
-/// A command that has nothing to show before it is through ends at once.
-#[cfg(target_os = "linux")]
-#[test]
-fn a_command_that_waits_for_its_input_can_be_stopped() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let pipe = folder.path().join("pipe");
-    assert!(Command::new("mkfifo").arg(&pipe).status().expect("runs").success());
-    let mut waits = command(&["report", "pipe"]);
-    waits.current_dir(folder.path()).stdout(Stdio::null()).stderr(Stdio::null());
-    assert_eq!(ended_by(waits.spawn().expect("starts"), ("TERM", 15)), Some(130));
-}
-
-#[cfg(target_os = "linux")]
-#[test]
-fn nohup_is_heard() {
-    let long = ["compare", "--seeds", "1000000", "--protocol", "ttl", "--scenario", "calm"];
-    let mut nohup = Command::new("nohup");
-    nohup.arg(env!("CARGO_BIN_EXE_locklab")).args(long).stdin(Stdio::null());
-    let mut running = nohup.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("starts");
-    listens(running.id(), 2);
-    let outlives = outlives_its_terminal(&running.id().to_string());
-    running.kill().expect("it runs");
-    running.wait().expect("it ends");
-    assert!(outlives, "the end of the terminal would stop it");
 }
 
 #[test]

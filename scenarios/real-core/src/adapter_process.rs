@@ -240,6 +240,7 @@ mod tests {
 
     #[test]
     fn it_answers_what_it_is_asked_and_ends_when_nobody_asks() {
+        locklab_conformance::need_programs!("sh");
         let mut adapter = sh("while read -r line; do echo '{\"id\":7,\"result\":\"held\"}'; done");
         let operation = AdapterOperation::Check { lock: "L1".to_owned() };
         adapter.ask(&AdapterRequest { id: 7, operation });
@@ -253,6 +254,7 @@ mod tests {
 
     #[test]
     fn its_end_is_heard_though_a_child_keeps_its_output_open() {
+        locklab_conformance::need_programs!("sh cat");
         // The child ends when nobody asks any more.
         let mut adapter = sh("exec 3<&0; cat <&3 & exit 7");
         assert_eq!(adapter.end(), "it exited with code 7");
@@ -261,6 +263,7 @@ mod tests {
 
     #[test]
     fn what_is_no_protocol_is_named_and_never_fills_the_memory() {
+        locklab_conformance::need_programs!("sh sleep tr yes");
         let offence = |script| all(&mut sh(script)).offence.expect("it offends");
         assert!(offence("echo connected; sleep 60").contains("`connected`"));
         assert!(offence("yes '{\"event\":\"lost\",\"lock\":\"L1\"}'").contains("floods"));

@@ -141,6 +141,7 @@ mod tests {
     #[test]
     #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
     fn a_process_sees_the_time_that_it_is_shown() {
+        locklab_conformance::need_programs!("date");
         let folder = tempfile::tempdir().expect("a folder");
         let library = ClockLibrary::compile(folder.path()).expect("a C compiler is installed");
         let mut clock = WallClock::new(&library, folder.path().join("clock")).expect("a clock");

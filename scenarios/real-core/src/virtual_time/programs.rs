@@ -73,6 +73,7 @@ mod tests {
     #[test]
     #[cfg(target_os = "linux")]
     fn hashes_the_source_of_a_cached_module() {
+        locklab_conformance::need_programs!("sha256sum");
         let directory = tempfile::tempdir().unwrap();
         let source = directory.path().join("lock.py");
         std::fs::write(&source, "abc").unwrap();
@@ -85,6 +86,7 @@ mod tests {
     #[test]
     #[cfg(target_os = "linux")]
     fn a_large_file_is_hashed_again_only_when_it_has_changed() {
+        locklab_conformance::need_programs!("sha256sum");
         let directory = tempfile::tempdir().unwrap();
         let (file, cache) = (directory.path().join("large"), directory.path().join("cache"));
         let hash =

@@ -25,6 +25,7 @@ fn processes_in(directory: &Path) -> usize {
 
 #[test]
 fn dropping_a_world_removes_its_processes_and_files() {
+    need_shell!();
     let lab = with_two_processes();
     let directory = lab.world.host_path("/virtual").canonicalize().unwrap();
     assert_eq!(processes_in(&directory), 2);

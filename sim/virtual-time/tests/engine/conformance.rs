@@ -30,9 +30,14 @@ cases!(
     datagrams,
     interfaces,
     epoll,
-    signals,
-    processes
+    signals
 );
+
+#[test]
+fn processes() {
+    need_shell!();
+    matches_the_kernel("conformance", "processes");
+}
 
 cases!("files": file_times, socket_files, clock_reads, process_files, capabilities, syncs);
 

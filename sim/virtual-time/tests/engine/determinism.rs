@@ -56,6 +56,7 @@ fn observing_a_run_does_not_change_it() {
 
 #[test]
 fn the_call_log_shows_where_runs_diverge() {
+    need_shell!();
     let log = |input: &str| {
         let mut lab = Lab::new(Config { log_calls: true, ..seeded(1) });
         std::fs::write(lab.world.host_path("/virtual/input"), input).unwrap();

@@ -37,6 +37,7 @@ const CASES: [(&str, &[&str]); 12] = [
 
 #[test]
 fn a_power_loss_keeps_what_was_synced_and_a_prefix_of_the_rest() {
+    need_shell!();
     for (script, expected) in CASES {
         assert_eq!(Vec::from_iter(survivors(script, 0.0)), expected, "{script}");
     }
@@ -71,6 +72,7 @@ fn a_real_file_system_keeps_the_same() {
 
 #[test]
 fn old_writes_reach_the_disk_without_a_sync() {
+    need_shell!();
     assert_eq!(Vec::from_iter(survivors("echo a >> f", 31.0)), ["f= old a"]);
 }
 
@@ -94,6 +96,7 @@ fn mapped_survivors(steps: &str, wait: f64) -> Vec<String> {
 
 #[test]
 fn writes_through_a_mapping_are_durable_only_after_a_sync_or_with_age() {
+    need_shell!();
     let cases: [(&str, f64, &[&str]); 9] = [
         ("Sa", 1.0, &["o"]),
         ("SaAU", 1.0, &["o"]),
@@ -112,6 +115,7 @@ fn writes_through_a_mapping_are_durable_only_after_a_sync_or_with_age() {
 
 #[test]
 fn a_mapping_that_is_made_during_a_run_loses_its_writes_too() {
+    need_shell!();
     let program = guest("files").program;
     let script = format!("truncate -s 8192 f; {} mapped_writes a0b", program.display());
     let (mut lab, [node, _]) = two_nodes(1);
@@ -123,6 +127,7 @@ fn a_mapping_that_is_made_during_a_run_loses_its_writes_too() {
 
 #[test]
 fn shared_memory_is_not_on_the_device_of_the_disk() {
+    need_shell!();
     let (mut lab, [node, _]) = two_nodes(1);
     let devices = "touch f; stat --format %d f /dev/shm | uniq | wc -l";
     assert_eq!(lab.sh(node, devices), "2\n");
@@ -133,6 +138,7 @@ fn shared_memory_is_not_on_the_device_of_the_disk() {
 
 #[test]
 fn shared_memory_survives_a_crash_but_not_a_power_loss() {
+    need_shell!();
     let (mut lab, [node, _]) = two_nodes(1);
     lab.world.sync_disk(node);
     lab.sh(node, "echo a > /dev/shm/f; sync");
@@ -144,6 +150,7 @@ fn shared_memory_survives_a_crash_but_not_a_power_loss() {
 
 #[test]
 fn a_crash_keeps_unsynced_writes() {
+    need_shell!();
     let (mut lab, [node, _]) = two_nodes(1);
     lab.world.sync_disk(node);
     lab.sh(node, "echo a > f");
@@ -153,6 +160,7 @@ fn a_crash_keeps_unsynced_writes() {
 
 #[test]
 fn a_stalled_disk_delays_only_the_syncs_of_its_node() {
+    need_shell!();
     let (mut lab, [stalled, other]) = two_nodes(1);
     lab.world.stall_disk(stalled, true);
     for (node, script) in [

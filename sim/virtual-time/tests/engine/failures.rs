@@ -65,6 +65,7 @@ fn a_loop_of_calls_lets_time_pass_in_few_steps() {
 
 #[test]
 fn a_limit_on_steps_ends_a_busy_loop_but_not_a_long_run() {
+    need_shell!();
     let run = |command| {
         let mut lab = Lab::new(Config { preempt_percent: 30, ..seeded(1) });
         lab.world.limit_steps_per_second(500);
@@ -77,6 +78,7 @@ fn a_limit_on_steps_ends_a_busy_loop_but_not_a_long_run() {
 
 #[test]
 fn the_limit_of_a_node_ends_only_its_own_busy_loop_and_not_its_start() {
+    need_shell!();
     let run = |script: &str, is_limited: bool| {
         let mut lab = Lab::new(Config { preempt_percent: 30, ..seeded(1) });
         let (idle, _) = lab.start("idle", &crate::support::shell("sleep 9"));

@@ -93,6 +93,7 @@ fn a_fork_keeps_connections_and_can_restart_a_server() {
 
 #[test]
 fn a_fork_does_not_see_what_earlier_forks_did_to_its_files() {
+    need_shell!();
     const CREATE: &str = "mkdir -p same d/e; for f in same/a d/a d/b d/c d/e/a d/e/b m n; do \
         echo $f > $f; done; ln -s /virtual/m link; head -c 100000 /dev/zero > z; echo end >> z";
     const LIST: &str = "find . -type f -printf '%p %m %n ' -exec cksum {} ';'; ls -f d; cat link";
@@ -127,6 +128,7 @@ fn a_fork_does_not_see_what_earlier_forks_did_to_its_files() {
 
 #[test]
 fn a_fork_copies_a_deleted_file_that_is_open_for_writing() {
+    need_shell!();
     let (mut lab, ..) =
         lab_with(&shell("exec 3>> f; echo a >&3; rm f; sleep 2; echo b >&3; cat /dev/fd/3"));
     lab.text(1.0);

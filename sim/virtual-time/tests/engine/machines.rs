@@ -21,6 +21,7 @@ fn filled() -> tempfile::TempDir {
 
 #[test]
 fn a_node_changes_files_as_the_kernel_does_but_only_for_itself() {
+    need_shell!();
     for change in [
         "echo more >> a; : > b; truncate -s 1 c; chmod 600 e; echo x > link; echo new > d/new",
         "rm a d/a; mv b c; mv e d/e; ln d/b hard; echo again > a; rmdir empty d; cat link b",
@@ -43,6 +44,7 @@ fn a_node_changes_files_as_the_kernel_does_but_only_for_itself() {
 
 #[test]
 fn a_file_lock_excludes_only_the_processes_of_its_node() {
+    need_shell!();
     let real = filled();
     let (file, directory) = (real.path().join("a"), real.path().join("d"));
     let new =
@@ -58,6 +60,7 @@ fn a_file_lock_excludes_only_the_processes_of_its_node() {
 
 #[test]
 fn real_files_change_on_request() {
+    need_shell!();
     let (real, (mut lab, [one, other])) = (filled(), two_nodes(1));
     lab.world.allow_writes(&real.path().join("d")).unwrap();
     let enter = format!("cd {}", real.path().display());
@@ -68,6 +71,7 @@ fn real_files_change_on_request() {
 
 #[test]
 fn a_fork_keeps_each_nodes_files_and_their_times() {
+    need_shell!();
     let (mut lab, [one, other]) = two_nodes(1);
     let show = "cat /tmp/locklab-test-file; stat -c %y /tmp/locklab-test-file";
     lab.text(100.0);
@@ -83,6 +87,7 @@ fn a_fork_keeps_each_nodes_files_and_their_times() {
 
 #[test]
 fn nodes_have_their_own_identities_and_process_ids_collide_with_even_seeds() {
+    need_shell!();
     let facts = "echo $$; uname -n; cat /etc/hostname /etc/machine-id \
         /proc/sys/kernel/random/boot_id; cut -d. -f1 /proc/uptime | cut -c1-3";
     for seed in [1, 2] {
@@ -95,6 +100,7 @@ fn nodes_have_their_own_identities_and_process_ids_collide_with_even_seeds() {
 
 #[test]
 fn a_process_id_means_nothing_on_another_node() {
+    need_shell!();
     let (mut lab, [one, other]) = two_nodes(2);
     let pid = lab.sh(one, "echo $$; sleep 2; echo alive");
     assert_eq!(lab.sh(other, &format!("echo $$; kill {pid}")), pid);
@@ -103,6 +109,7 @@ fn a_process_id_means_nothing_on_another_node() {
 
 #[test]
 fn wall_clocks_differ_slightly() {
+    need_shell!();
     let offsets = (1..=6).map(|seed| {
         let (mut lab, [node, _]) = two_nodes(seed);
         lab.world.spawn(node, &shell("exec date +%N")).unwrap();
@@ -116,6 +123,7 @@ fn wall_clocks_differ_slightly() {
 
 #[test]
 fn only_a_power_loss_restarts_the_uptime_and_changes_the_boot_id() {
+    need_shell!();
     let (mut lab, [node, _]) = two_nodes(1);
     let facts =
         "cat /proc/sys/kernel/random/boot_id; [ $(cut -d. -f1 /proc/uptime) -lt 99 ]; echo $?";
@@ -131,6 +139,7 @@ fn only_a_power_loss_restarts_the_uptime_and_changes_the_boot_id() {
 
 #[test]
 fn guests_see_a_fixed_machine_and_what_it_lacks_is_noted() {
+    need_shell!();
     let (mut lab, [node, _]) = two_nodes(1);
     let script =
         "uname -r; nproc; cat /etc/hosts; ls /proc | grep -c '^[0-9]'; cat /sys/absent 2>&-";

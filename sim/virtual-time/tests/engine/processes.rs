@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 
 #[test]
 fn a_command_reads_stdin_and_reports_its_exit() {
+    need_shell!();
     let (mut lab, _, process) = lab_with(&shell("cat; echo failed > /dev/stderr; exit 3"));
     lab.world.write_stdin(process, b"hello\n");
     assert_eq!(lab.text(1.0), "hello\n");
@@ -18,6 +19,7 @@ fn a_command_reads_stdin_and_reports_its_exit() {
 
 #[test]
 fn a_pause_in_response_to_output_comes_before_the_next_instruction() {
+    need_shell!();
     let (mut lab, node, _) = lab_with(&shell("echo ready; : > continued"));
     let continued = lab.world.host_path("/virtual/continued");
     let event = lab.world.run_until(seconds(1.0), &mut |_: Packet| None).unwrap();
@@ -32,6 +34,7 @@ fn a_pause_in_response_to_output_comes_before_the_next_instruction() {
 
 #[test]
 fn a_signal_runs_its_handler_or_kills() {
+    need_shell!();
     let (mut lab, _, process) =
         lab_with(&shell("trap 'echo caught' HUP; while :; do sleep 10; done"));
     lab.text(1.0);
@@ -44,6 +47,7 @@ fn a_signal_runs_its_handler_or_kills() {
 
 #[test]
 fn kill_ends_descendants_and_spares_other_commands() {
+    need_shell!();
     let (mut lab, node, victim) = lab_with(&shell("(sleep 5; echo child) & sleep 5; echo parent"));
     let other = lab.world.spawn(node, &shell("sleep 5; echo other")).unwrap();
     lab.text(1.0);
@@ -54,6 +58,7 @@ fn kill_ends_descendants_and_spares_other_commands() {
 
 #[test]
 fn a_crash_keeps_files_and_releases_their_locks() {
+    need_shell!();
     let command = shell("exec 9>> data; flock 9; echo life >> data; wc -l < data; sleep 100");
     let (mut lab, first, _) = lab_with(&command);
     assert_eq!(lab.text(1.0), "1\n");
@@ -65,6 +70,7 @@ fn a_crash_keeps_files_and_releases_their_locks() {
 
 #[test]
 fn scripts_run_in_the_private_directory() {
+    need_shell!();
     let mut lab = Lab::new(seeded(1));
     let script = lab.world.host_path("/virtual/tmp/script");
     std::fs::write(&script, "#!/usr/bin/env sh\necho $0 $1 $NAME $(pwd) $(realpath script)\n")

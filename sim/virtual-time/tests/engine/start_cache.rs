@@ -26,6 +26,7 @@ fn run(snapshot: &mut Snapshot, before: impl Fn(&mut Lab), text: &str) -> (Strin
 
 #[test]
 fn a_second_fork_does_not_repeat_the_start() {
+    need_shell!();
     // The cache takes the real machine's files to be constant, so this one shows a real start.
     let file = tempfile::NamedTempFile::new().unwrap();
     let text = format!("cat {}; sleep 1; cat {0}", file.path().display());
@@ -39,6 +40,7 @@ fn a_second_fork_does_not_repeat_the_start() {
 
 #[test]
 fn calls_that_always_fail_do_not_end_the_shared_part() {
+    need_shell!();
     let file = tempfile::NamedTempFile::new().unwrap();
     // libc looks for a name service, and a JVM for a place to publish its counters.
     let calls = "{ whoami; mkdir /tmp/hsperfdata_me; } 2>&1 | tail -n 0";
@@ -53,6 +55,7 @@ fn calls_that_always_fail_do_not_end_the_shared_part() {
 
 #[test]
 fn a_run_is_the_same_whether_or_not_its_start_is_cached() {
+    need_shell!();
     let text = "echo $$; od -N8 /dev/urandom | { sleep 1; cat; } | tee /virtual/out; date +%N";
     let alone = run(&mut snapshot(), |_| {}, text);
     assert_eq!(alone.0.lines().count(), 4, "{}", alone.0);
@@ -63,6 +66,7 @@ fn a_run_is_the_same_whether_or_not_its_start_is_cached() {
 
 #[test]
 fn a_cached_start_sees_the_files_of_its_own_run() {
+    need_shell!();
     let cases = [
         ("cat /virtual/f", "echo new > /virtual/f"),
         ("[ -e /virtual/f ] && echo new", "touch /virtual/f"),
@@ -81,6 +85,7 @@ fn a_cached_start_sees_the_files_of_its_own_run() {
 
 #[test]
 fn a_cached_start_creates_its_directory_in_every_run() {
+    need_shell!();
     let (mut snapshot, parent) = (snapshot(), tempfile::tempdir().unwrap());
     let text = format!("mkdir {}/new && sleep 1 && ls {0}", parent.path().display());
     assert_eq!([(); 2].map(|()| run(&mut snapshot, |_| {}, &text).0), ["new\n"; 2]);
@@ -88,6 +93,7 @@ fn a_cached_start_creates_its_directory_in_every_run() {
 
 #[test]
 fn a_cached_start_sees_the_clock_of_its_own_run() {
+    need_shell!();
     let mut snapshot = snapshot();
     let dates = [0, 3600].map(|seconds| {
         let jump = |lab: &mut Lab| lab.world.advance_clocks(Duration::from_secs(seconds));
@@ -98,6 +104,7 @@ fn a_cached_start_sees_the_clock_of_its_own_run() {
 
 #[test]
 fn each_cached_start_has_its_own_id_and_random_numbers() {
+    need_shell!();
     let mut snapshot = snapshot();
     let mut lab = Lab::from(snapshot.fork(seeded(1)).unwrap());
     let command = script("echo $$ $(od -An -tx8 -N8 /dev/urandom)");
