@@ -5,6 +5,10 @@ use clap::{Arg, Command};
 use locklab_scenarios::program;
 use locklab_scenarios::sim::names::nearest;
 
+/// The commands that a build for another system lacks.
+const UNIX_COMMANDS: [&str; 8] =
+    ["about", "adapter", "client", "live", "real", "serve", "test", "validate"];
+
 /// Returns a better message for an error in `words`, the whole command line.
 pub(super) fn hint(program: &Command, words: &[String], error: &clap::Error) -> Option<String> {
     let command = words
@@ -26,8 +30,14 @@ pub(super) fn hint(program: &Command, words: &[String], error: &clap::Error) -> 
             (both == ["--protocol <LOCK>", "[LOCK]"])
                 .then(|| "the lock was given twice; pass either LOCK or `--protocol`".to_owned())
         }
-        ErrorKind::InvalidSubcommand if error.get(ContextKind::SuggestedSubcommand).is_none() => {
+        ErrorKind::InvalidSubcommand => {
             let typed = *context(error, ContextKind::InvalidSubcommand).first()?;
+            if UNIX_COMMANDS.contains(&typed) && program.find_subcommand(typed).is_none() {
+                return Some(format!("`{typed}` needs Unix; on Windows, use WSL 2"));
+            }
+            if error.get(ContextKind::SuggestedSubcommand).is_some() {
+                return None;
+            }
             let near = nearest(typed, visible_commands(command))?;
             Some(format!("unknown command `{typed}`; did you mean `{near}`?"))
         }
@@ -129,4 +139,22 @@ fn required_by_option(
         let needed = needed.replace(['<', '>'], "").replace('|', "` or `").replace("...", "");
         Some(format!("`--{long}` requires `{needed}`"))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_command_that_the_platform_lacks_says_that_it_needs_unix() {
+        // The parser would otherwise suggest `list` for `live`.
+        let program = Command::new("locklab").subcommand(Command::new("list"));
+        for name in UNIX_COMMANDS {
+            assert_eq!(crate::command().find_subcommand(name).is_some(), cfg!(unix), "{name}");
+            let words = ["locklab", name].map(String::from);
+            let error = program.clone().try_get_matches_from(&words).expect_err("it is absent");
+            let expected = format!("`{name}` needs Unix; on Windows, use WSL 2");
+            assert_eq!(hint(&program, &words, &error), Some(expected));
+        }
+    }
 }

@@ -134,6 +134,9 @@ impl<F: Family> Listed<FamilyKind> for F {
 
 /// The error message for an async lock in a build without `--cfg madsim`.
 pub(crate) fn needs_madsim(lock: &str) -> String {
+    if !cfg!(any(target_os = "linux", target_os = "macos")) {
+        return format!("`{lock}` is an async lock, and madsim runs only on Linux and macOS");
+    }
     format!(
         "`{lock}` is an async lock and runs only on madsim, but this build lacks `--cfg madsim`. \
          Add these lines to .cargo/config.toml:\n\n\
