@@ -6,7 +6,8 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
 need micromamba
-root=$PWD
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
 [ $# -gt 0 ] || set -- aarch64-apple-darwin x86_64-pc-windows-msvc
 
 # Without links, this checkout has the same files as a clone with `core.symlinks=false`, the default on Windows.
@@ -15,30 +16,38 @@ if git ls-files --stage | grep '^120000'; then
     exit 1
 fi
 
-# check VERSION [TARGET [ARGUMENT...]]: uses conda-forge's Rust, which has standard libraries for other targets.
+# check VERSION [TARGET]: uses conda-forge's Rust, which has standard libraries for other targets.
 check() {
-    local toolchain=$root/target/rust-$1-${2:-host}
+    local toolchain=$PWD/target/rust-$1-${2:-host}
     [ -x "$toolchain/bin/cargo" ] ||
         micromamba create --quiet --yes --prefix "$toolchain" --override-channels --channel conda-forge \
             "rust=$1" ${2:+"rust-std-$2=$1"} > /dev/null
     # A type check links nothing, so the C code of dependencies needs no cross compiler.
-    TARGET_CC=true TARGET_AR=true PATH=$toolchain/bin:$PATH CARGO_TARGET_DIR=$root/target/platforms CARGO_TARGET_X86_64_UNKNOWN_LINUX_GNU_LINKER=cc \
-        cargo check --locked --quiet ${2:+--target "$2"} "${@:3}"
+    TARGET_CC=true TARGET_AR=true PATH=$toolchain/bin:$PATH CARGO_TARGET_DIR=target/platforms CARGO_TARGET_X86_64_UNKNOWN_LINUX_GNU_LINKER=cc \
+        cargo check --locked --quiet ${2:+--target "$2"} --message-format json-render-diagnostics > "$scratch/check.json"
+    echo "Rust $1 ${2:+for $2 }accepts the workspace"
 }
+
+# check_example VERSION TARGET: checks a user's crate, with its `fault_tests!`, against the metadata of the last check.
+check_example() (
+    library=$(grep --only-matching '[^"]*/liblocklab-[0-9a-f]*\.rmeta' "$scratch/check.json" | head --lines 1)
+    export CARGO_MANIFEST_DIR=$PWD/reports/examples/row-lock
+    rustc=("target/rust-$1-$2/bin/rustc" --edition 2024 --target "$2" --emit metadata --out-dir "$scratch"
+        -L "dependency=$(dirname "$library")" -L dependency=target/platforms/debug/deps --extern "locklab=$library")
+    "${rustc[@]}" --crate-type lib --crate-name row_lock "$CARGO_MANIFEST_DIR/src/lib.rs"
+    for file in "$CARGO_MANIFEST_DIR"/{src/main,tests/*}.rs; do
+        "${rustc[@]}" --test --crate-name program --extern "row_lock=$scratch/librow_lock.rmeta" "$file"
+    done
+    echo "Rust $1 for $2 accepts the example crate"
+)
 
 minimum=$(sed --quiet 's/^rust-version = "\(.*\)"$/\1/p' Cargo.toml)
 if [[ $(rustc --version) == "rustc $minimum."* ]]; then
     echo "the other steps use Rust $minimum"
 else
     check "$minimum"
-    echo "Rust $minimum accepts the workspace"
 fi
 for target in "$@"; do
     check 1.96 "$target"
-    echo "the workspace type-checks for $target"
-    if [[ $target == *-windows-* ]]; then
-        # A user's crate, with `fault_tests!`, the model checker and the command line.
-        (cd reports/examples/row-lock && check 1.96 "$target" --all-targets)
-        echo "the example crate type-checks for $target"
-    fi
+    check_example 1.96 "$target"
 done

@@ -1,4 +1,4 @@
-//! Signals and deadlines for child processes, without outside programs such as `kill` and `timeout`.
+//! Deadlines for child processes, without an outside program such as `timeout`.
 
 use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
@@ -7,7 +7,7 @@ use std::sync::mpsc;
 use std::time::Duration;
 
 /// The longest time that a test waits for anything. An unoptimised build on a busy machine is slow.
-const DEADLINE: Duration = Duration::from_secs(300);
+pub(crate) const DEADLINE: Duration = Duration::from_secs(300);
 
 /// Starts work on another thread. The returned function waits for its result, or returns `None` at
 /// the deadline.
@@ -34,9 +34,4 @@ pub(crate) fn finish(process: Child) -> Output {
 pub(crate) fn output_of(command: &mut Command) -> Output {
     let command = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     finish(command.spawn().expect("it starts"))
-}
-
-/// Sends a signal to a process.
-pub(crate) fn send(process: &Child, signal: Signal) {
-    kill(Pid::from_raw(process.id().cast_signed()), signal).expect("it runs");
 }

@@ -1,11 +1,7 @@
 //! The `locklab` binary, as a shell sees it.
 
-#[cfg(unix)]
-use crate::children::{finish, send};
-use crate::program::{command, listens, locklab, stderr, stdout};
+use crate::program::{command, locklab, stderr, stdout};
 use locklab::report::{Report, ReportVerdict};
-#[cfg(unix)]
-use nix::sys::signal::Signal::{SIGINT, SIGKILL};
 use std::path::Path;
 
 /// A selection in which something breaks as expected and nothing else does.
@@ -31,9 +27,12 @@ fn path(folder: &tempfile::TempDir, name: &str) -> String {
 }
 
 /// The names in a folder, hidden ones too.
-fn names(folder: &Path) -> Vec<String> {
+pub(crate) fn names(folder: &Path) -> Vec<String> {
     let entries = std::fs::read_dir(folder).expect("a folder");
-    entries.map(|entry| entry.expect("a file").file_name().display().to_string()).collect()
+    let names = entries.map(|entry| entry.expect("a file").file_name().display().to_string());
+    let mut names: Vec<String> = names.collect();
+    names.sort();
+    names
 }
 
 #[test]
@@ -287,52 +286,6 @@ fn the_report_is_the_same_whoever_makes_it() {
     assert!(broken.replay.as_ref().is_some_and(|command| command.ends_with("--seed 1")));
     assert_eq!(read.measures.len(), 2);
     assert_eq!(names(folder.path()).len(), 3, "no temporary file is left");
-}
-
-#[cfg(unix)]
-#[test]
-fn what_is_stopped_leaves_a_marked_report_or_none() {
-    use std::process::Stdio;
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = path(&folder, "report.json");
-    for (signal, code) in [(SIGKILL, None), (SIGINT, Some(130))] {
-        let long = ["compare", "--seeds", "1000000", "--protocol", "ttl", "--json", &file];
-        let running =
-            command(&long).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("starts");
-        std::thread::sleep(std::time::Duration::from_millis(700));
-        listens(running.id(), 2);
-        send(&running, signal);
-        assert_eq!(finish(running).status.code(), code);
-        let left: &[&str] = if code.is_some() { &["report.json"] } else { &[] };
-        assert_eq!(names(folder.path()), left, "no half a file");
-    }
-    let report = std::fs::read_to_string(&file).expect("a report");
-    let partial = Report::from_json(&report).expect("a report").partial.expect("it is marked");
-    assert!(partial.runs < partial.of_runs);
-    let later = locklab(&["report", &file]);
-    assert_eq!(later.status.code(), Some(3), "nobody can say that all is well");
-    assert!(stdout(&later).starts_with("PARTIAL: interrupted after "), "{}", stdout(&later));
-}
-
-#[cfg(unix)]
-#[test]
-fn a_stopped_comparison_shows_what_is_there() {
-    use std::process::Stdio;
-    let long = ["compare", "--seeds", "1000000", "--protocol", "ttl", "--scenario", "calm"];
-    let running =
-        command(&long).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("starts");
-    std::thread::sleep(std::time::Duration::from_millis(700));
-    listens(running.id(), 2);
-    send(&running, SIGINT);
-    let output = finish(running);
-    assert_eq!(output.status.code(), Some(130));
-    let page = stdout(&output);
-    assert!(page.starts_with("PARTIAL: interrupted after "), "{page}");
-    assert!(page.contains("Guarantees") && !page.contains("UNEXPECTED"), "{page}");
-    let runs =
-        page.split("after ").nth(1).and_then(|rest| rest.split(' ').next()).expect("a count");
-    assert!(page.contains(&format!("\nA guarantee that held in {runs} run")), "{page}");
-    assert!(stderr(&output).contains("runs remaining"), "{}", stderr(&output));
 }
 
 #[test]

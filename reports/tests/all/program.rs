@@ -20,22 +20,6 @@ pub(crate) fn locklab_in(folder: &Path, arguments: &[&str]) -> Output {
     command(arguments).current_dir(folder).output().expect("the binary runs")
 }
 
-/// Waits until a process has a handler of its own for a signal, or for ten seconds; not at all where that cannot be seen.
-pub(crate) fn listens(process: u32, signal: u32) {
-    if !cfg!(target_os = "linux") {
-        return;
-    }
-    for _ in 0..1000 {
-        let status = std::fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();
-        let caught = status.lines().find_map(|line| line.strip_prefix("SigCgt:"));
-        let caught = caught.map(|mask| u64::from_str_radix(mask.trim(), 16).expect("a mask"));
-        if caught.is_some_and(|mask| mask & (1 << (signal - 1)) != 0) {
-            return;
-        }
-        std::thread::sleep(std::time::Duration::from_millis(10));
-    }
-}
-
 /// The text on standard output.
 pub(crate) fn stdout(output: &Output) -> String {
     text(&output.stdout)

@@ -1,14 +1,38 @@
 //! How commands react to signals. These tests read the state of a process from Linux's `/proc`.
 
-use crate::children::{finish, send};
-use crate::program::{command, listens, stderr};
+use crate::children::{DEADLINE, finish};
+use crate::cli::names;
+use crate::program::{command, locklab, stderr, stdout};
 use locklab::report::Report;
-use nix::sys::signal::Signal::{self, SIGHUP, SIGINT, SIGTERM};
+use nix::sys::signal::Signal::{self, SIGHUP, SIGINT, SIGKILL, SIGTERM};
+use nix::sys::signal::kill;
 use nix::sys::stat::Mode;
-use nix::unistd::mkfifo;
+use nix::unistd::{Pid, mkfifo};
 use std::fs;
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
+use std::thread::sleep;
+use std::time::Duration;
+
+/// The time in which a comparison finishes some runs.
+const SOME_RUNS: Duration = Duration::from_millis(700);
+
+fn send(process: &Child, signal: Signal) {
+    kill(Pid::from_raw(process.id().cast_signed()), signal).expect("it runs");
+}
+
+/// Waits until a process handles a signal, or has ended.
+fn wait_for_handler(process: &Child, signal: Signal) {
+    for _ in 0..DEADLINE.as_millis() / 10 {
+        let status = fs::read_to_string(format!("/proc/{}/status", process.id())).expect("a child");
+        let caught = status.lines().find_map(|line| line.strip_prefix("SigCgt:")).expect("a mask");
+        let caught = u64::from_str_radix(caught.trim(), 16).expect("a mask");
+        if caught & (1 << (signal as u32 - 1)) != 0 || status.contains("(zombie)") {
+            return;
+        }
+        sleep(Duration::from_millis(10));
+    }
+}
 
 fn read(folder: &Path, name: &str) -> String {
     fs::read_to_string(folder.join(name)).unwrap_or_else(|why| panic!("{name}: {why}"))
@@ -48,7 +72,7 @@ fn whoever_asks_for_an_end_gets_an_answer_and_what_there_is() {
 
 /// Sends a process a signal once it has a handler for it, and waits for its end.
 fn ended_by(running: Child, signal: Signal) -> Output {
-    listens(running.id(), signal as u32);
+    wait_for_handler(&running, signal);
     send(&running, signal);
     finish(running)
 }
@@ -72,12 +96,11 @@ fn a_run_ends_in_its_middle_when_it_is_asked_to() {
             "{arguments:?}"
         );
     }
-    let mut names: Vec<_> = fs::read_dir(folder.path())
-        .expect("a folder")
-        .map(|file| file.expect("a file").file_name())
-        .collect();
-    names.sort();
-    assert_eq!(names, ["century.toml", "report", "trace"], "nothing is half written");
+    assert_eq!(
+        names(folder.path()),
+        ["century.toml", "report", "trace"],
+        "nothing is half written"
+    );
     assert_eq!(read(folder.path(), "trace"), "of an earlier run");
     let report = Report::from_json(&read(folder.path(), "report")).expect("a report");
     assert!(report.sampled().all(|cell| cell.reason.contains("an interrupt was received")));
@@ -101,9 +124,51 @@ fn nohup_is_heard() {
     let mut nohup = Command::new("nohup");
     nohup.arg(env!("CARGO_BIN_EXE_locklab")).args(long).stdin(Stdio::null());
     let mut running = nohup.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("starts");
-    listens(running.id(), 2);
+    wait_for_handler(&running, SIGINT);
     let outlives = outlives_its_terminal(&running.id().to_string());
     running.kill().expect("it runs");
     running.wait().expect("it ends");
     assert!(outlives, "the end of the terminal would stop it");
+}
+
+#[test]
+fn what_is_stopped_leaves_a_marked_report_or_none() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("report.json").display().to_string();
+    for (signal, code) in [(SIGKILL, None), (SIGINT, Some(130))] {
+        let long = ["compare", "--seeds", "1000000", "--protocol", "ttl", "--json", &file];
+        let running =
+            command(&long).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("starts");
+        wait_for_handler(&running, SIGINT);
+        sleep(SOME_RUNS);
+        send(&running, signal);
+        assert_eq!(finish(running).status.code(), code);
+        let left: &[&str] = if code.is_some() { &["report.json"] } else { &[] };
+        assert_eq!(names(folder.path()), left, "no half a file");
+    }
+    let report = fs::read_to_string(&file).expect("a report");
+    let partial = Report::from_json(&report).expect("a report").partial.expect("it is marked");
+    assert!(partial.runs < partial.of_runs);
+    let later = locklab(&["report", &file]);
+    assert_eq!(later.status.code(), Some(3), "nobody can say that all is well");
+    assert!(stdout(&later).starts_with("PARTIAL: interrupted after "), "{}", stdout(&later));
+}
+
+#[test]
+fn a_stopped_comparison_shows_what_is_there() {
+    let long = ["compare", "--seeds", "1000000", "--protocol", "ttl", "--scenario", "calm"];
+    let running =
+        command(&long).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("starts");
+    wait_for_handler(&running, SIGINT);
+    sleep(SOME_RUNS);
+    send(&running, SIGINT);
+    let output = finish(running);
+    assert_eq!(output.status.code(), Some(130));
+    let page = stdout(&output);
+    assert!(page.starts_with("PARTIAL: interrupted after "), "{page}");
+    assert!(page.contains("Guarantees") && !page.contains("UNEXPECTED"), "{page}");
+    let runs =
+        page.split("after ").nth(1).and_then(|rest| rest.split(' ').next()).expect("a count");
+    assert!(page.contains(&format!("\nA guarantee that held in {runs} run")), "{page}");
+    assert!(stderr(&output).contains("runs remaining"), "{}", stderr(&output));
 }

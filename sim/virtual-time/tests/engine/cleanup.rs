@@ -36,6 +36,7 @@ fn dropping_a_world_removes_its_processes_and_files() {
 
 #[test]
 fn a_killed_host_leaves_no_process_and_the_next_removes_its_files() {
+    need_shell!();
     if std::env::var_os(AS_HOST).is_some() {
         let _lab = with_two_processes();
         println!("\nrunning");
