@@ -55,7 +55,8 @@ fn whoever_asks_for_an_end_gets_an_answer_and_what_there_is() {
             continue;
         }
         let file = format!("{signal}.json");
-        let mut long = command(&["compare", "--seeds", "1000000", "--quiet", "--json", &file]);
+        let mut long = command(&["compare", "ttl", "--scenario", "calm", "--seeds", "1000000"]);
+        long.args(["--quiet", "--json", &file]);
         long.current_dir(folder.path()).stdout(Stdio::null()).stderr(Stdio::piped());
         let output = ended_by(long.spawn().expect("starts"), signal);
         let answer = stderr(&output);
