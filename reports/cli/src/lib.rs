@@ -3,6 +3,8 @@
 //! Results go to standard output, and progress and notes to standard error. [`Exit`] defines the
 //! exit codes. Each command has its own module.
 
+#![cfg_attr(not(unix), expect(dead_code, reason = "only the commands for Unix use some items"))]
+
 #[cfg(unix)]
 mod about;
 #[cfg(unix)]

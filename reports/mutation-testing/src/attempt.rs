@@ -105,6 +105,7 @@ enum End {
     /// It aborted, for this reason.
     Aborted(String),
     /// Something else killed it, by this signal.
+    #[cfg_attr(not(unix), expect(dead_code, reason = "only Unix has signals"))]
     Killed(String),
     /// It cannot make the trial.
     Refused(String),

@@ -3,7 +3,7 @@
 //! madsim defines functions such as `clock_gettime` in the program, and the dynamic linker binds
 //! every shared library to them. Their first call on a thread registers the destructor of a
 //! thread-local, for which libc calls `calloc`. An allocator that reads the clock or counts the
-//! CPUs is therefore re-entered: jemalloc overflows the stack, and mimalloc can hang.
+//! CPUs is therefore re-entered: jemalloc overflows the stack, and mimalloc can crash or hang.
 //!
 //! An ELF symbol gets the most restrictive visibility that any object file gives it. These
 //! directives thus stop the program from exporting the overrides, while its own code still calls
