@@ -17,6 +17,8 @@ mod mutants;
 mod outputs;
 mod program;
 mod report_wording;
+#[cfg(unix)]
+mod requirements;
 mod search;
 mod shared_options;
 #[cfg(target_os = "linux")]

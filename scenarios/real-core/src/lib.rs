@@ -71,6 +71,8 @@ pub use recipe::{ClientTarget, Durability, FailoverCommand, ProcessRecipe, Recip
 pub use results::RealResults;
 pub use scaled::scaled;
 pub use server_names::server_name;
+#[doc(hidden)]
+pub use server_version::{PackageSource, conda_command, package_source};
 pub use shipped::{recipe, recipe_text, recipes, scenario, scenarios};
 #[doc(hidden)]
 pub use shipped_adapters::new_project;

@@ -30,6 +30,43 @@ const IN_CONDA: [(&str, &str, bool); 9] = [
     ("kubernetes-server", "kubernetes-server", false),
 ];
 
+/// Where the `package` of a server comes from.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[doc(hidden)]
+pub enum PackageSource<'a> {
+    /// Debian 12 has it, and conda-forge may have it under these names.
+    Debian(Option<&'static str>),
+    /// Debian 12 lacks it, and conda-forge has it under these names.
+    Conda(&'static str),
+    /// It has a version, so Locklab installs it on first use.
+    Versioned,
+    /// It is written as `PACKAGE (COMMAND)`, and this command installs it.
+    Command(&'a str),
+}
+
+/// Returns where a package comes from. An unknown one is assumed to be Debian's.
+#[doc(hidden)]
+pub fn package_source(package: &str) -> PackageSource<'_> {
+    if let Some((_, command)) = package.split_once('(') {
+        return PackageSource::Command(command.trim_end_matches(')'));
+    }
+    match IN_CONDA.iter().find(|(name, ..)| *name == package) {
+        Some((_, names, false)) => PackageSource::Conda(names),
+        None if split(package).1.is_some() => PackageSource::Versioned,
+        known => PackageSource::Debian(known.map(|(_, names, _)| *names)),
+    }
+}
+
+/// Returns the command with which a conda `tool` installs a package where Locklab looks for it.
+#[doc(hidden)]
+pub fn conda_command(package: &str, tool: &str) -> Option<String> {
+    let (_, names, _) = IN_CONDA.iter().find(|(name, ..)| *name == package)?;
+    let prefix = prefix(package)?.display().to_string().replace('\'', r"'\''");
+    Some(format!(
+        "{tool} create --yes --prefix '{prefix}' --override-channels --channel conda-forge {names}"
+    ))
+}
+
 /// Splits `NAME@VERSION`. Any other text is a name.
 pub(crate) fn split(text: &str) -> (&str, Option<&str>) {
     let is_version = |(_, version): &(&str, &str)| {
@@ -63,7 +100,7 @@ pub(crate) fn select(mut recipe: Recipe, version: &str) -> Result<Recipe, String
 /// Lets the processes find the programs of their versions.
 pub(crate) fn with_search_paths(mut recipe: Recipe) -> Recipe {
     for process in &mut recipe.processes {
-        let advised = prefix(process).map(|it| it.join("bin")).filter(|it| it.is_dir());
+        let advised = prefix(&process.package).map(|it| it.join("bin")).filter(|it| it.is_dir());
         let programs = programs(process).or(advised.map(|it| it.display().to_string()));
         let missing = programs.filter(|it| !process.path.contains(it));
         process.path.splice(0..0, missing);
@@ -79,9 +116,8 @@ pub(crate) fn directory(process: &ProcessRecipe) -> Option<PathBuf> {
 }
 
 /// Where [`advice`] puts a package that has no version.
-fn prefix(process: &ProcessRecipe) -> Option<PathBuf> {
-    let package = Some(&process.package).filter(|it| is_plain(it))?;
-    Some(cache_directory()?.join("servers").join(package))
+fn prefix(package: &str) -> Option<PathBuf> {
+    Some(cache_directory().filter(|_| is_plain(package))?.join("servers").join(package))
 }
 
 /// The lines that tell how to install the first missing package of a recipe.
@@ -92,21 +128,16 @@ pub(crate) fn advice(recipe: &Recipe) -> String {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let has = |tool: &&str| std::env::split_paths(&path).any(|it| it.join(tool).is_file());
     let (package, is_root) = (&process.package, nix::unistd::geteuid().is_root());
-    let known = IN_CONDA.iter().find(|(name, ..)| name == package);
+    let source = package_source(package);
     let sudo = if is_root { "" } else { "sudo " };
-    let apt = (has(&"apt-get") && known.is_none_or(|it| it.2))
+    let apt = (has(&"apt-get") && matches!(source, PackageSource::Debian(_)))
         .then(|| format!("{sudo}apt-get install --yes --no-install-recommends {package}"));
     // Only the system's package creates the user to which root switches.
     let needs_user = is_root && process.user.is_some() && apt.is_some();
     let tool = ["micromamba", "mamba", "conda"].into_iter().find(has);
-    let conda = known.zip(prefix(process)).filter(|_| !needs_user).map(|((_, name, _), prefix)| {
-        let prefix = prefix.display().to_string().replace('\'', r"'\''");
-        let tool = tool.unwrap_or("micromamba");
-        format!("{tool} create --yes --prefix '{prefix}' --override-channels --channel conda-forge {name}")
-    });
-    let own = package.split_once('(').map(|(_, command)| command.trim_end_matches(')').to_owned());
-    let (command, other) = match (own, conda, apt) {
-        (Some(own), ..) => (own, None),
+    let conda = conda_command(package, tool.unwrap_or("micromamba")).filter(|_| !needs_user);
+    let (command, other) = match (source, conda, apt) {
+        (PackageSource::Command(own), ..) => (own.to_owned(), None),
         (_, conda, Some(apt)) if conda.is_none() || tool.is_none() => (apt, conda),
         (_, Some(conda), _) => (conda, None),
         _ => return String::new(),

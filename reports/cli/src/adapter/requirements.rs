@@ -4,19 +4,19 @@ use crate::error::CliError;
 use crate::output;
 use clap::{Args, ValueEnum};
 use locklab_formats::exit::Exit;
-use locklab_scenarios::real::{self as host, Adapter, Recipe};
+use locklab_scenarios::real::{self as host, Adapter, PackageSource, Recipe};
 use std::collections::BTreeSet;
 use std::env;
 
-/// For each Debian package that a server definition names, the Homebrew and conda-forge packages.
-const SERVER_PACKAGES: [(&str, &str, Option<&str>); 7] = [
-    ("redis-server", "redis", Some("redis-server")),
-    ("postgresql", HOMEBREW_POSTGRES, Some("postgresql")),
-    ("etcd-server", "etcd", Some("etcd")),
-    ("mariadb-server", "mariadb", None),
-    ("mysql-server", "mysql", Some("mysql-server mysql-client")),
-    ("rabbitmq-server", "rabbitmq", Some("rabbitmq-server")),
-    ("pgbouncer", "pgbouncer", None),
+/// The Homebrew formula for each package that a server definition names.
+const HOMEBREW_FORMULAS: [(&str, &str); 7] = [
+    ("redis-server", "redis"),
+    ("postgresql", HOMEBREW_POSTGRES),
+    ("etcd-server", "etcd"),
+    ("mariadb-server", "mariadb"),
+    ("mysql-server", "mysql"),
+    ("rabbitmq-server", "rabbitmq"),
+    ("pgbouncer", "pgbouncer"),
 ];
 
 /// Homebrew does not put this formula on the path.
@@ -31,7 +31,7 @@ pub(super) struct Requirements {
     /// Names of shipped adapters, or paths to adapters [default: all shipped adapters]
     #[arg(value_name = "ADAPTER")]
     adapters: Vec<String>,
-    /// Print the commands for these servers instead of the adapters' own (repeatable)
+    /// Print the commands for these servers instead of each adapter's default (repeatable)
     #[arg(long = "server", value_name = "CONFIG")]
     servers: Vec<String>,
     /// The package manager for servers [default: apt or brew if installed, otherwise conda]
@@ -52,6 +52,9 @@ struct System {
     /// Root needs no `sudo`, and containers often have none.
     has_sudo: bool,
     in_python_environment: bool,
+    has_npm: bool,
+    /// The installed program that creates conda environments.
+    conda: Option<&'static str>,
 }
 
 impl Requirements {
@@ -63,7 +66,9 @@ impl Requirements {
         }
         let mut servers: Vec<&String> = self.servers.iter().collect();
         if servers.is_empty() {
-            servers.extend(adapters.iter().flat_map(|adapter| &adapter.about.servers));
+            // A named adapter needs only its default server, which is the first.
+            let count = if self.adapters.is_empty() { usize::MAX } else { 1 };
+            servers.extend(adapters.iter().flat_map(|it| it.about.servers.iter().take(count)));
         }
         let recipes = servers.into_iter().map(|name| host::recipe(name).map_err(CliError::asked));
         let recipes = recipes.collect::<Result<Vec<_>, _>>()?;
@@ -75,6 +80,8 @@ impl Requirements {
             in_python_environment: ["VIRTUAL_ENV", "CONDA_PREFIX"]
                 .iter()
                 .any(|name| env::var_os(name).is_some()),
+            has_npm: is_on_path("npm"),
+            conda: ["micromamba", "mamba", "conda"].into_iter().find(|tool| is_on_path(tool)),
         };
         output::print(&script(&adapters, &recipes, &system));
         Ok(Exit::Fine)
@@ -90,15 +97,19 @@ fn script(adapters: &[Adapter], recipes: &[Recipe], system: &System) -> String {
     let mut installs: BTreeSet<&str> = adapters.iter().map(|it| &*it.about.install).collect();
     let mut packages = BTreeSet::new();
     for process in recipes.iter().flat_map(|recipe| &recipe.processes) {
-        // A server that is not a system package is written as `PACKAGE (COMMAND)`.
-        match process.package.split_once('(') {
-            Some((_, command)) => installs.insert(command.trim_end_matches(')')),
-            None => packages.insert(process.package.as_str()),
+        match host::package_source(&process.package) {
+            PackageSource::Command(command) => installs.insert(command),
+            _ => packages.insert(process.package.as_str()),
         };
     }
     installs.remove("");
     packages.remove("");
-    let mut lines = server_commands(&packages, system);
+    if system.manager == Manager::Apt {
+        // Debian packages these separately from Python and Node.js.
+        packages.extend(needs_venv(&installs, system).then_some("python3-venv"));
+        packages.extend((any_uses("npm", &installs) && !system.has_npm).then_some("npm"));
+    }
+    let mut lines = package_commands(&packages, system);
     lines.extend(client_commands(&installs, system));
     if lines.is_empty() {
         lines.push("# Nothing to install: no `install` or `package` is set.".to_owned());
@@ -106,18 +117,21 @@ fn script(adapters: &[Adapter], recipes: &[Recipe], system: &System) -> String {
     lines.join("\n") + "\n"
 }
 
-fn server_commands(debian_packages: &BTreeSet<&str>, system: &System) -> Vec<String> {
+fn package_commands(names: &BTreeSet<&str>, system: &System) -> Vec<String> {
     let (mut lines, mut packages) = (Vec::new(), Vec::new());
-    for debian in debian_packages {
-        let known = SERVER_PACKAGES.iter().find(|(name, ..)| name == debian);
-        let package = match system.manager {
-            Manager::Apt => Some(*debian),
-            Manager::Brew => known.map(|(_, brew, _)| *brew),
-            Manager::Conda => known.and_then(|(.., conda)| *conda),
-        };
-        match package {
-            Some(package) => packages.push(package),
-            None => lines.push(comment(&format!("Install the equivalent of Debian's `{debian}`."))),
+    for &name in names {
+        let formula = HOMEBREW_FORMULAS.iter().find(|(known, _)| *known == name);
+        match (system.manager, host::package_source(name), formula) {
+            (_, PackageSource::Versioned, _) => {
+                lines.push(comment(&format!("Locklab installs `{name}` on first use.")));
+            }
+            (Manager::Apt, PackageSource::Debian(_), _) => packages.push(name),
+            (Manager::Brew, _, Some((_, formula))) => packages.push(formula),
+            (Manager::Conda, PackageSource::Debian(Some(it)) | PackageSource::Conda(it), _) => {
+                packages.push(it);
+            }
+            (Manager::Apt, PackageSource::Conda(_), _) => lines.push(outside_debian(name, system)),
+            _ => lines.push(comment(&format!("Install the equivalent of Debian's `{name}`."))),
         }
     }
     if packages.is_empty() {
@@ -141,11 +155,32 @@ fn server_commands(debian_packages: &BTreeSet<&str>, system: &System) -> Vec<Str
     lines
 }
 
+/// Installs a package that Debian 12 lacks. One unknown name would make apt install nothing.
+fn outside_debian(package: &str, system: &System) -> String {
+    match host::conda_command(package, system.conda.unwrap_or("micromamba")) {
+        Some(command) if system.conda.is_some() => command,
+        Some(command) => {
+            comment(&format!("Debian 12 lacks `{package}`. Install micromamba, and run: {command}"))
+        }
+        None => comment(&format!("Debian 12 lacks `{package}`. Install it from conda-forge.")),
+    }
+}
+
+fn uses(tool: &str, install: &str) -> bool {
+    install.split_whitespace().next() == Some(tool)
+}
+
+fn any_uses(tool: &str, installs: &BTreeSet<&str>) -> bool {
+    installs.iter().any(|install| uses(tool, install))
+}
+
+fn needs_venv(installs: &BTreeSet<&str>, system: &System) -> bool {
+    any_uses("pip", installs) && !system.in_python_environment
+}
+
 fn client_commands(installs: &BTreeSet<&str>, system: &System) -> Vec<String> {
-    let uses = |tool: &str, install: &str| install.split_whitespace().next() == Some(tool);
-    let any_uses = |tool| installs.iter().any(|install| uses(tool, install));
     let mut lines = Vec::new();
-    if any_uses("pip") && !system.in_python_environment {
+    if needs_venv(installs, system) {
         lines.push("python3 -m venv .venv\n. .venv/bin/activate".to_owned());
     }
     lines.extend(installs.iter().map(|install| {
@@ -154,7 +189,7 @@ fn client_commands(installs: &BTreeSet<&str>, system: &System) -> Vec<String> {
             false => comment(&format!("Also needed: {install}")),
         }
     }));
-    if any_uses("npm") {
+    if any_uses("npm", installs) {
         // Built-in adapters run in a temporary directory.
         lines.push("export NODE_PATH=\"$(npm root)\"".to_owned());
     }
@@ -172,7 +207,8 @@ mod tests {
     fn commands(adapter: &str, servers: &[&str], manager: Manager) -> Vec<String> {
         let recipes: Vec<Recipe> = servers.iter().map(|it| host::recipe(it).unwrap()).collect();
         let in_python_environment = manager != Manager::Apt;
-        let system = System { manager, has_sudo: true, in_python_environment };
+        let system =
+            System { manager, has_sudo: true, in_python_environment, has_npm: true, conda: None };
         let script = script(&[host::adapter(adapter).unwrap()], &recipes, &system);
         script.lines().map(str::to_owned).collect()
     }
@@ -183,7 +219,7 @@ mod tests {
             commands("redis-py", &["redis", "redis-five"], Manager::Apt)[1..],
             [
                 "sudo apt-get update",
-                "sudo apt-get install --yes --no-install-recommends redis-server",
+                "sudo apt-get install --yes --no-install-recommends python3-venv redis-server",
                 "python3 -m venv .venv",
                 ". .venv/bin/activate",
                 "pip install redis",
