@@ -138,7 +138,9 @@ pub(super) const MERGE: &str = "Examples:
   locklab compare --seeds 10000 --shard 2/2 --json part-2.json
       Run the second shard on another
   locklab merge part-1.json part-2.json -o report.json
-      Produce the same report as an unsharded run";
+      Produce the same report as an unsharded run
+  locklab merge search-*.json -o search.json --expect 8 --junit junit.xml
+      Sum eight separate searches, and fail if one was lost";
 
 pub(super) const CHECK: &str = "Examples:
   locklab check

@@ -1,6 +1,8 @@
 //! The kinds of JSON file that commands read, for errors about a file of the wrong kind.
 
 use locklab_scenarios::input::read_input;
+use std::fs::File;
+use std::io::Read;
 use std::path::Path;
 
 /// For each kind: its schema without the version, its name, and the command that writes it.
@@ -27,6 +29,15 @@ pub(super) fn schema_of(json: &[u8]) -> Option<String> {
         schema: String,
     }
     serde_json::from_slice(json).ok().map(|label: Label| label.schema)
+}
+
+/// Returns true if this is a regular file that begins by declaring one of Locklab's schemas.
+pub(super) fn is_own(path: &Path) -> bool {
+    let mut start = Vec::new();
+    let is_read = path.is_file()
+        && File::open(path).and_then(|file| file.take(256).read_to_end(&mut start)).is_ok();
+    start.retain(|byte| !byte.is_ascii_whitespace());
+    is_read && start.starts_with(br#"{"schema":"locklab/"#)
 }
 
 /// Says what a file is instead of the `wanted` kind, if it is empty or of another kind.

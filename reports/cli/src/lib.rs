@@ -22,6 +22,7 @@ mod explore;
 mod file_kinds;
 mod gate;
 mod help;
+mod input;
 #[cfg(unix)]
 mod interactive;
 mod jobs;
@@ -62,14 +63,12 @@ pub use locklab_formats::exit::Exit;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use error::CliError;
-use locklab_formats::outcomes::SearchedReport;
+use input::{is_pipe, parse_report, read_file, read_text};
 use locklab_formats::terminal::{Terminal, TextStyle};
-use locklab_formats::visible::{visible, visible_path};
-use locklab_scenarios::input::{MAX_INPUT_BYTES, read_at_most};
+use locklab_formats::visible::visible;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::Registry;
 use std::ffi::OsString;
-use std::path::Path;
 use std::process::ExitCode;
 use stop::on_ctrl_c;
 
@@ -337,54 +336,6 @@ fn done(arguments: Arguments) -> Result<Exit, CliError> {
         Some(Command::Completions(completions)) => completions.run(),
         Some(Command::Man(man)) => man.run(),
     }
-}
-
-/// The text of a file.
-fn read_text(path: &Path) -> Result<String, CliError> {
-    String::from_utf8(read_file(path, MAX_INPUT_BYTES)?)
-        .map_err(|_| CliError::File(format!("`{}`: not a text file", visible_path(path))))
-}
-
-/// The content of an input file, with UTF-16 converted to UTF-8.
-fn read_file(path: &Path, max_bytes: u64) -> Result<Vec<u8>, CliError> {
-    output::reads(path)?;
-    let name = visible_path(path);
-    if is_pipe(path) {
-        output::tell(&format!("`{name}` is a pipe: waiting for a writer"));
-    }
-    read_at_most(path, max_bytes)
-        .map_err(|error| CliError::File(format!("cannot read `{name}`: {error}")))
-}
-
-#[cfg(unix)]
-fn is_pipe(path: &Path) -> bool {
-    use std::os::unix::fs::FileTypeExt;
-    path.metadata().is_ok_and(|data| data.file_type().is_fifo())
-}
-
-#[cfg(not(unix))]
-fn is_pipe(_: &Path) -> bool {
-    false
-}
-
-/// The report in a file.
-fn load_report(path: &Path) -> Result<SearchedReport, CliError> {
-    parse_report(path, &read_text(path)?)
-}
-
-/// The report in the text of a file.
-fn parse_report(path: &Path, text: &str) -> Result<SearchedReport, CliError> {
-    SearchedReport::from_json(text).map_err(|why| CliError::unfit("a report", path, &why))
-}
-
-/// Reads a report of simulated runs, which are reproducible.
-fn load_simulated(path: &Path) -> Result<SearchedReport, CliError> {
-    let report = load_report(path)?;
-    if report.report.is_of_processes() {
-        let why = "it was recorded with real processes, so its runs are not reproducible";
-        return Err(CliError::unfit("a simulator report", path, &why));
-    }
-    Ok(report)
 }
 
 /// Prints a note on standard error, unless `quiet`.

@@ -1,19 +1,19 @@
-//! `locklab merge`: merges the shards of a comparison or search.
+//! `locklab merge`: merges the shards of a comparison, search or test.
 
 use super::error::CliError;
 use super::output::{self, Output};
+use super::output_files::{OpenOutputFiles, OutputFiles};
 use super::report::Format;
 use super::stop::end_on_ctrl_c;
-use super::{load_simulated, read_text};
-use clap::Args;
+use super::{file_kinds, parse_report, read_text};
+use clap::{Args, value_parser};
 use locklab_formats::exit::Exit;
-use locklab_formats::html;
 use locklab_formats::outcomes::SearchedReport;
 use locklab_formats::summary::{self, Summary};
-use locklab_formats::terminal::Terminal;
-use locklab_formats::visible::visible_path;
-use locklab_formats::visible::visible_record;
-use std::path::PathBuf;
+use locklab_formats::terminal::{Terminal, many};
+use locklab_formats::visible::{visible_path, visible_record};
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 
 /// The prefix of the schema of every summary of a search.
 const OF_A_SEARCH: &str = "locklab/search/";
@@ -29,93 +29,133 @@ pub(super) struct Merge {
     /// Write the merged report to FILE
     #[arg(long, short = 'o', value_name = "FILE")]
     output: PathBuf,
-    /// Write a self-contained HTML report to FILE
-    #[arg(long, value_name = "FILE")]
-    html: Option<PathBuf>,
+    /// Fail unless there are exactly N files, so that a lost search is noticed
+    #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..))]
+    expect: Option<u64>,
+    /// Fail if a file starts before seed K, as one from an earlier night does
+    #[arg(long, value_name = "K")]
+    min_seed: Option<u64>,
+    #[command(flatten)]
+    outputs: OutputFiles,
     /// Do not print notes
     #[arg(long, short)]
     quiet: bool,
 }
 
+/// A file and its text. Each is read once, because it may be a pipe, and only when it is parsed.
+pub(super) type Part<'a> = Result<(&'a Path, String), CliError>;
+
 impl Merge {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         end_on_ctrl_c()?;
-        let mut seen = std::collections::BTreeSet::new();
+        self.check_paths()?;
+        let json = Output::at(&self.output)?;
+        let outputs = self.outputs.open()?;
+        let mut parts = self.parts.iter().map(|path| Ok((&**path, read_text(path)?))).peekable();
+        let first = parts.peek().and_then(|part: &Part<'_>| part.as_ref().ok());
+        let first = first.map_or("", |(_, text)| text);
+        let schema = file_kinds::schema_of(first.as_bytes());
+        #[cfg(unix)]
+        if schema.as_deref() == Some(locklab_scenarios::test_report::SCHEMA) {
+            if self.min_seed.is_some() {
+                return Err(CliError::asked(
+                    "`--min-seed` does not apply to reports of `test`\n  help: remove the option",
+                ));
+            }
+            return crate::test::merge::merge(parts, &json, &outputs, terminal);
+        }
+        let is_of_a_search = match schema {
+            Some(schema) => schema.starts_with(OF_A_SEARCH),
+            // A truncated file still shows its kind.
+            None => first.contains(&format!("\"{OF_A_SEARCH}")),
+        };
+        match is_of_a_search {
+            true => self.merge_searches(parts, &json, &outputs, terminal),
+            false => self.merge_reports(parts, &json, &outputs, terminal),
+        }
+    }
+
+    /// Checks that no file is given twice, and that there are as many as expected.
+    fn check_paths(&self) -> Result<(), CliError> {
+        let mut seen = BTreeSet::new();
         if let Some(path) = self.parts.iter().find(|path| !seen.insert(*path)) {
             return Err(CliError::Asked(format!("`{}` was given twice", visible_path(path))));
         }
-        let output = Output::at(&self.output)?;
-        let page = self.html.as_deref().map(Output::at).transpose()?;
-        #[cfg(unix)]
-        if self.parts.first().is_some_and(|path| crate::test::merge::is_report(path)) {
-            return crate::test::merge::merge(&self.parts, (output, page), terminal);
+        let count = self.parts.len() as u64;
+        let Some(expected) = self.expect.filter(|expected| *expected != count) else {
+            return Ok(());
+        };
+        let names = self.parts.iter().map(|path| format!("`{}`", visible_path(path)));
+        let help = match count < expected {
+            true => "run the missing shards again",
+            false => "pass only the files of this run",
+        };
+        Err(CliError::Asked(format!(
+            "expected {}, but got {count}: {}\n  help: {help}, or correct `--expect`",
+            many(expected, "file"),
+            Vec::from_iter(names).join(", ")
+        )))
+    }
+
+    fn check_seed(&self, path: &Path, first_seed: u64) -> Result<(), CliError> {
+        match self.min_seed.filter(|min| first_seed < *min) {
+            None => Ok(()),
+            Some(min) => Err(CliError::Asked(format!(
+                "`{}` is stale: it starts at seed {first_seed}, before `--min-seed {min}`\n  \
+                 help: run that shard again",
+                visible_path(path)
+            ))),
         }
-        if self.is_of_a_search() {
-            return self.merge_searches(output, page, terminal);
-        }
-        let read = |path: &PathBuf| Ok((visible_path(path), load_simulated(path)?));
-        let parts = self.parts.iter().map(read).collect::<Result<Vec<_>, CliError>>()?;
-        let merged = SearchedReport::merge(parts).map_err(CliError::asked)?;
-        let text = merged.to_json();
-        output.write(|file| file.write_all(text.as_bytes()));
-        if let Some(page) = page {
-            let text = html::searched_report(&merged.report, merged.searches.as_ref());
-            page.write(|file| file.write_all(text.as_bytes()));
-        }
+    }
+
+    fn merge_reports<'a>(
+        &self,
+        parts: impl Iterator<Item = Part<'a>>,
+        json: &Output,
+        outputs: &OpenOutputFiles,
+        terminal: &Terminal,
+    ) -> Result<Exit, CliError> {
+        let parse = |part: Part<'_>| {
+            let (path, text) = part?;
+            let shard = parse_report(path, &text)?;
+            if shard.report.is_of_processes() {
+                let why = "it was recorded with real processes, so its runs are not reproducible";
+                return Err(CliError::unfit("a simulator report", path, &why));
+            }
+            self.check_seed(path, shard.report.seeds.first)?;
+            Ok((visible_path(path), shard))
+        };
+        let shards = parts.map(parse).collect::<Result<_, CliError>>()?;
+        let merged = SearchedReport::merge(shards).map_err(CliError::asked)?;
+        json.write(|file| file.write_all(merged.to_json().as_bytes()));
+        outputs.write(&merged.report, merged.searches.as_ref(), &[]);
         super::note(self.quiet, &format!("merged {} shards", self.parts.len()));
         output::print(&Format::Table.render(&merged, terminal));
         Ok(Exit::of(&merged.report))
     }
 
-    /// Returns true if the first part is of a search; what is of neither is refused later. One that
-    /// is cut short still says of what it was.
-    fn is_of_a_search(&self) -> bool {
-        #[derive(serde::Deserialize)]
-        struct Label {
-            schema: String,
-        }
-        let Some(text) = self.parts.first().and_then(|path| read_text(path).ok()) else {
-            return false;
-        };
-        match serde_json::from_str::<Label>(&text) {
-            Ok(label) => label.schema.starts_with(OF_A_SEARCH),
-            Err(_) => text.contains(&format!("\"{OF_A_SEARCH}")),
-        }
-    }
-
-    fn merge_searches(
+    fn merge_searches<'a>(
         &self,
-        output: Output,
-        page: Option<Output>,
+        parts: impl Iterator<Item = Part<'a>>,
+        json: &Output,
+        outputs: &OpenOutputFiles,
         terminal: &Terminal,
     ) -> Result<Exit, CliError> {
-        let read = |path: &PathBuf| {
-            let summary = Summary::from_json(&read_text(path)?);
+        let parse = |part: Part<'_>| {
+            let (path, text) = part?;
             let unfit = |why| CliError::unfit("a search summary", path, &why);
-            Ok((visible_path(path), summary.map_err(unfit)?))
+            let summary = Summary::from_json(&text).map_err(unfit)?;
+            self.check_seed(path, summary.first_seed)?;
+            Ok((visible_path(path), summary))
         };
-        let parts =
-            self.parts.iter().map(read).collect::<Result<Vec<summary::SummaryPart>, CliError>>()?;
-        let whole = summary::merge(parts).map_err(CliError::asked)?;
-        let text = whole.to_json();
-        output.write(|file| file.write_all(text.as_bytes()));
-        if let Some(page) = page {
-            let text = html::search(&whole, None);
-            page.write(|file| file.write_all(text.as_bytes()));
-        }
+        let summaries = parts.map(parse).collect::<Result<_, CliError>>()?;
+        let whole = summary::merge(summaries).map_err(CliError::asked)?;
+        json.write(|file| file.write_all(whole.to_json().as_bytes()));
+        outputs.write_search(&whole);
         super::note(self.quiet, &format!("merged {} shards", self.parts.len()));
         let whole = &*visible_record(&whole);
-        let mut page = String::new();
-        for finding in &whole.findings {
-            let summary::FindingRow { protocol, guarantee, seed, run, times, reason, .. } = finding;
-            page += &format!(
-                "{protocol}: promised guarantee {guarantee} was violated in {times} of {} runs, \
-                 first in run {run} (seed {seed}): {reason}\n",
-                whole.runs
-            );
-        }
-        page += &whole.conclusion(terminal);
-        output::print(&page);
+        let findings = whole.findings.iter().map(|finding| finding.sentence(whole.runs) + "\n");
+        output::print(&(findings.collect::<String>() + &whole.conclusion(terminal)));
         Ok(whole.exit())
     }
 }

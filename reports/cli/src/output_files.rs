@@ -5,6 +5,7 @@ use super::output::Output;
 use clap::Args;
 use locklab_formats::outcomes::Searches;
 use locklab_formats::report::Report;
+use locklab_formats::summary::Summary;
 use locklab_formats::{html, junit, markdown, test_report};
 use locklab_scenarios::test_report::TestReport;
 use std::path::PathBuf;
@@ -61,6 +62,12 @@ impl OpenOutputFiles {
     /// Writes them for a report of `locklab test`.
     pub(super) fn write_test(&self, report: &TestReport) {
         self.render(report, [&html::test_report, &test_report::junit, &markdown::test_markdown]);
+    }
+
+    /// Writes them for the summary of a search.
+    pub(super) fn write_search(&self, summary: &Summary) {
+        let html = |summary: &Summary| html::search(summary, None);
+        self.render(summary, [&html, &junit::search_junit, &markdown::search_markdown]);
     }
 
     /// The renderers make HTML, JUnit XML and Markdown.

@@ -6,9 +6,12 @@
 //! in their lock's suite. Characters that XML forbids are written as `\u{1b}`.
 
 mod gate;
+mod search;
 mod test_gate;
 
 pub use gate::gate_junit;
+#[doc(hidden)]
+pub use search::search_junit;
 #[doc(hidden)]
 pub use test_gate::test_gate_junit;
 

@@ -3,9 +3,12 @@
 
 mod gate;
 mod outcomes;
+mod search;
 mod test_report;
 
 pub use gate::gate_markdown;
+#[doc(hidden)]
+pub use search::search_markdown;
 #[doc(hidden)]
 pub use test_report::{finding_markdown, test_gate_markdown, test_markdown};
 

@@ -8,7 +8,7 @@ use crate::report::{Report, ReportCell, ReportFailure, ReportMeasures, Seeds};
 use locklab_protocols::text::UsageError;
 use locklab_scenarios::judge::{Cell, Expectations, MeasureRow, Totals, judge};
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
+use std::{fmt, mem};
 
 /// One of several parts of the same size, or nearly.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -61,12 +61,21 @@ pub type ReportPart = (String, Report);
 pub fn merge(mut parts: Vec<ReportPart>) -> Result<Report, UsageError> {
     parts.sort_by_key(|(_, part)| (part.seeds.first, part.seeds.count));
     let whole = fit(&parts)?;
-    let (_, first) = &parts[0];
-    let calls = first.calls();
+    let calls = parts[0].1.calls();
+    let pairs = parts[0].1.measures.len();
+    // Each row is dropped once it is merged, so that the runs are in memory only once.
+    let rows = parts.iter_mut().map(|(_, part)| mem::take(&mut part.measures).into_iter());
+    let mut rows: Vec<_> = rows.collect();
+    let indexed: Vec<_> = parts.iter().map(|(name, part)| (name, part.by_pair())).collect();
     let mut cells = Vec::new();
     let mut measures = Vec::new();
-    for (row, known) in first.measures.iter().enumerate() {
-        let (judged, counted) = of_pair(&parts, row, known)?;
+    for _ in 0..pairs {
+        let shares = indexed.iter().zip(&mut rows).filter_map(|((name, index), rows)| {
+            let row = rows.next()?;
+            let cells = index.get(&*row.protocol).and_then(|of_lock| of_lock.get(&*row.scenario));
+            Some(Share { name, cells: cells.map(Vec::as_slice).unwrap_or_default(), row })
+        });
+        let (judged, counted) = of_pair(shares)?;
         cells.extend(judged.iter().map(|cell| ReportCell::of(cell, &calls)));
         measures.push(ReportMeasures::from(&counted));
     }
@@ -82,7 +91,7 @@ pub fn merge(mut parts: Vec<ReportPart>) -> Result<Report, UsageError> {
         }
     }
     let failures = failures(&parts, &cells);
-    Ok(Report { seeds: whole, shard: None, cells, measures, failures, ..first.clone() })
+    Ok(Report { seeds: whole, shard: None, cells, measures, failures, ..parts.swap_remove(0).1 })
 }
 
 /// The whole of which these are the parts, sorted by their seeds.
@@ -210,43 +219,45 @@ fn tile(parts: &[ReportPart], whole: Seeds) -> Result<(), String> {
     if next < end(whole) { missing(next, end(whole)) } else { Ok(()) }
 }
 
+/// The results of one lock in one scenario, in one shard.
+struct Share<'a> {
+    /// The name of the shard in messages.
+    name: &'a str,
+    cells: &'a [&'a ReportCell],
+    row: ReportMeasures,
+}
+
 /// One protocol in one scenario, judged over all parts.
-fn of_pair(
-    parts: &[ReportPart],
-    row: usize,
-    known: &ReportMeasures,
-) -> Result<(Vec<Cell>, MeasureRow), String> {
+fn of_pair<'a>(shares: impl Iterator<Item = Share<'a>>) -> Result<(Vec<Cell>, MeasureRow), String> {
     let mut totals = Totals::default();
     let mut guarantees = BTreeMap::new();
     let mut goals = None;
     let mut witnesses = BTreeSet::new();
-    for (name, part) in parts {
+    let mut pair = (String::new(), String::new());
+    for Share { name, cells, row } in shares {
         let unfit = |why: &dyn fmt::Display| format!("`{name}`: {why}");
-        let cells = part
-            .cells
-            .iter()
-            .filter(|cell| (&cell.protocol, &cell.scenario) == (&known.protocol, &known.scenario));
-        for cell in cells.clone() {
+        for cell in cells {
             let (guarantee, of_cell) = cell.expectation().map_err(|why| unfit(&why))?;
             if *guarantees.entry(guarantee).or_insert(of_cell) != of_cell {
-                let scenario = &known.scenario;
+                let scenario = &row.scenario;
                 return Err(unfit(&format!(
                     "{guarantee} of {} in {scenario} has a different promise or expectation than \
                      in the other shards",
-                    known.protocol
+                    row.protocol
                 )));
             }
         }
-        let mut of_part = part.measures[row].totals(cells).map_err(|why| unfit(&why))?;
+        let mut of_part = row.totals(cells.iter().copied()).map_err(|why| unfit(&why))?;
         witnesses.extend(of_part.take_witnesses());
         totals = totals.merge(of_part);
-        let of_part = part.measures[row].wanted_goals().map_err(|why| unfit(&why))?;
+        let of_part = row.wanted_goals().map_err(|why| unfit(&why))?;
         if *goals.get_or_insert_with(|| of_part.clone()) != of_part {
             return Err(unfit(&"its goals differ from those of the other shards"));
         }
+        pair = (row.protocol, row.scenario);
     }
     witnesses.into_iter().for_each(|witness| totals.add_witness(witness));
-    let (protocol, scenario) = (known.protocol.clone(), known.scenario.clone());
+    let (protocol, scenario) = pair;
     let goals = goals.unwrap_or_default();
     let expectations = Expectations { protocol, scenario, goals, guarantees };
     Ok((judge(&expectations, &totals), MeasureRow::of(&expectations, &totals)))

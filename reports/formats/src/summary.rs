@@ -86,6 +86,18 @@ pub struct FindingRow {
     pub reason: String,
 }
 
+impl FindingRow {
+    /// Describes it as a finding of a search with this many runs.
+    #[doc(hidden)]
+    pub fn sentence(&self, runs: u64) -> String {
+        let Self { protocol, guarantee, seed, run, times, reason, .. } = self;
+        format!(
+            "{protocol}: promised guarantee {guarantee} was violated in {times} of {runs} runs, \
+             first in run {run} (seed {seed}): {reason}"
+        )
+    }
+}
+
 /// A finding of an earlier search that this one did not reproduce.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -12,6 +12,7 @@ mod inputs;
 #[cfg(unix)]
 mod kit_protocol;
 mod lacked_settings;
+mod merging;
 mod mutants;
 #[cfg(unix)]
 mod outputs;

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::Path;
 
-/// The default size limit. A report of the whole catalogue is less than a tenth of it.
+/// The default size limit.
 pub const MAX_INPUT_BYTES: u64 = 1 << 27;
 
 /// Reads a text file of up to [`MAX_INPUT_BYTES`].

@@ -11,7 +11,10 @@ use crate::tables::reason;
 use locklab_protocols::contract::Guarantee;
 use locklab_scenarios::program;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A page lists this many runs of a lock in a scenario, and the later ones that have a story.
+const MAX_LISTED_RUNS: usize = 100;
 
 fn micros(nanos: u64) -> u64 {
     nanos / 1000
@@ -44,10 +47,15 @@ pub(super) fn report(report: &Report) -> String {
         .iter()
         .map(|row| serde_json::from_str(row).expect("a row that was just written"))
         .collect();
+    let stories: BTreeSet<_> =
+        report.failures.iter().map(|run| (&*run.protocol, &*run.scenario, run.seed)).collect();
     let measures: Vec<Value> = report
         .measures
         .iter()
-        .map(|row| measure_row(row, !is_election(report, row), at(&row.protocol, &row.scenario)))
+        .map(|row| {
+            let has_story = |seed| stories.contains(&(&*row.protocol, &*row.scenario, seed));
+            measure_row(row, !is_election(report, row), at(&row.protocol, &row.scenario), has_story)
+        })
         .collect();
     let failures: Vec<Value> = report
         .failures
@@ -138,6 +146,7 @@ fn measure_row(
     row: &ReportMeasures,
     has_availability: bool,
     (protocol, scenario): (Option<usize>, Option<usize>),
+    has_story: impl Fn(u64) -> bool,
 ) -> Value {
     let amount = |amount: Option<Amount>| {
         amount.map(|amount| json!([amount.value, amount.within.map(|(a, b)| json!([a, b]))]))
@@ -154,11 +163,10 @@ fn measure_row(
     let recovery = row.recovery_middle_run.map(|(a, b)| [micros(a), micros(b)]);
     let served = if has_availability { served(&row.seconds) } else { Vec::new() };
     let by_run = &row.by_run;
-    let broken = by_run.broken.iter().map(|names| {
-        let numbers: Vec<usize> = names.iter().filter_map(|name| guarantee(name)).collect();
-        numbers
-    });
-    let runs = by_run.seed.iter().zip(broken).enumerate().map(|(at, (seed, broken))| {
+    let runs = by_run.seed.iter().zip(&by_run.broken).enumerate();
+    let listed = runs.filter(|(at, (seed, _))| *at < MAX_LISTED_RUNS || has_story(**seed));
+    let runs = listed.map(|(at, (seed, broken))| {
+        let broken: Vec<usize> = broken.iter().filter_map(|name| guarantee(name)).collect();
         let (p50, p99) = by_run.latency[at]
             .map_or((None, None), |(p50, _, p99, _)| (Some(micros(p50)), Some(micros(p99))));
         json!([seed, broken, by_run.grants[at], p50, p99])

@@ -116,7 +116,8 @@ function runTable(measures, protocol, scenario) {
     return html("tr", null, html("th", { scope: "row" }, seed), html("td", null, verdict, told),
       number(grants), time(p50), time(p99));
   });
-  return html("details", { open: "" }, html("summary", null, "Runs by seed"),
+  const share = rows.length < measures[2] ? ` (${rows.length} of ${measures[2]}; the JSON report has all)` : "";
+  return html("details", { open: "" }, html("summary", null, `Runs by seed${share}`),
     table("Runs", ["seed", "violated", "#grants", "#wait p50", "#p99"], rows),
     html("p", { class: "small dim" }, "To replay a run:"),
     command(replay(at, measures[1], measures[12][0]?.[0] ?? 1)));
