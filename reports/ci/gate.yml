@@ -7,7 +7,7 @@ jobs:
   gate:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with: { submodules: true }
       - uses: ./locklab/reports/ci/action
         with: { install-only: true }

@@ -14,42 +14,43 @@ jobs:
       matrix:
         number: [1, 2, 3, 4]
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with: { submodules: true }
       - uses: ./locklab/reports/ci/action
         with: { install-only: true }
-      # `actions/cache` saves only if the job succeeds, and a finding fails it. So restore and save separately.
-      - uses: actions/cache/restore@v4
+      - uses: actions/cache@v6
         with:
           path: corpus
           key: corpus-${{ matrix.number }}-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: corpus-${{ matrix.number }}-
       # Each night and each shard needs its own seed range, or they would all generate the same scenarios.
+      # Exit codes 1 and 3 are verdicts, which `merge` gives for all shards together.
       - run: |
-          mkdir -p findings
-          first=$(((GITHUB_RUN_NUMBER * 4 + ${{ matrix.number }}) * 100000000))
+          first=$(((GITHUB_RUN_NUMBER * 1000 + ${{ matrix.number }}) * 100000000))
           locklab search --time 1h --quiet --corpus corpus --out findings --first-seed "$first" \
-            --json findings/search-${{ matrix.number }}.json
+            --json findings/search-${{ matrix.number }}.json || [[ $? == [13] ]]
       - if: always()
-        uses: actions/cache/save@v4
-        with:
-          path: corpus
-          key: corpus-${{ matrix.number }}-${{ github.run_id }}-${{ github.run_attempt }}
-      - if: always()
-        uses: actions/upload-artifact@v4
-        with: { name: "findings-${{ matrix.number }}", path: findings, if-no-files-found: ignore }
-  page:
+        uses: actions/upload-artifact@v7
+        with: { name: "findings-${{ matrix.number }}", path: findings, if-no-files-found: ignore, overwrite: true }
+  merge:
     needs: search
     if: always()
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with: { submodules: true }
       - uses: ./locklab/reports/ci/action
         with: { install-only: true }
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with: { pattern: "findings-*", path: parts }
-      # With a finding, `merge` exits with 1 but still writes the page.
-      - run: locklab merge parts/*/search-*.json -o search.json --html search.html || [ -s search.html ]
-      - uses: actions/upload-artifact@v4
-        with: { name: search, path: search.html }
+      # This fails if a shard has a finding, or is lost.
+      - run: locklab merge parts/*/search-*.json --expect 4 -o search.json --html search.html --junit junit.xml
+      - if: always()
+        uses: actions/upload-artifact@v7
+        with:
+          name: search
+          overwrite: true
+          path: |
+            search.json
+            search.html
+            junit.xml

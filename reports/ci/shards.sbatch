@@ -1,15 +1,18 @@
 #!/bin/bash
-# Slurm: a large comparison as an array of 16 shards, and a job that merges them. To
-# repeat a failed shard, give its number: sbatch --array=7 shards.sbatch
-# Adjust --time to the number of seeds.
-# To try it: SEEDS=40 sbatch shards.sbatch --protocol ttl --scenario calm
+# Slurm: a comparison of 1,000 seeds as an array of 8 shards, and a job that merges them:
 #
 #   parts=$(sbatch --parsable shards.sbatch)
-#   sbatch --dependency=afterok:$parts --wrap 'locklab merge part-*.json -o report.json'
+#   sbatch --dependency=afterok:$parts --mem=4G --wrap 'locklab merge part-*.json -o report.json --junit junit.xml'
+#
+# To repeat a failed shard, give its number: sbatch --array=7 shards.sbatch
+# To test new seeds: sbatch shards.sbatch --first-seed 1001
+# To try it: SEEDS=40 sbatch shards.sbatch --protocol ttl --scenario calm
+# Adjust --time, and --mem of both jobs, to the number of seeds.
 #SBATCH --job-name=locklab
-#SBATCH --array=1-16
+#SBATCH --array=1-8
 #SBATCH --cpus-per-task=8
-#SBATCH --time=12:00:00
+#SBATCH --mem=4G
+#SBATCH --time=02:00:00
 part=$SLURM_ARRAY_TASK_ID
 RAYON_NUM_THREADS=${SLURM_CPUS_PER_TASK:-1} \
-    exec locklab compare --seeds "${SEEDS:-10000}" --shard "$part/16" --quiet --json "part-$part.json" "$@"
+    exec locklab compare --seeds "${SEEDS:-1000}" --shard "$part/8" --quiet --json "part-$part.json" "$@"

@@ -1,4 +1,4 @@
-# GitHub Actions: a large nightly comparison on 16 machines. Copy this file to .github/workflows/.
+# GitHub Actions: a nightly comparison of 1,000 new seeds on eight machines. Copy this file to .github/workflows/.
 # To repeat only a failed shard, use "Re-run failed jobs".
 # It expects Locklab as a submodule in locklab/. To use a fork instead, write `uses: OWNER/locklab/reports/ci/action@COMMIT`.
 name: locks at large
@@ -12,28 +12,37 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        number: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16]
+        number: [1, 2, 3, 4, 5, 6, 7, 8]
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with: { submodules: true }
       - uses: ./locklab/reports/ci/action
         with: { install-only: true }
       # A shard is not checked against expectations, because a rare violation may be in another
       # shard. `merge` checks the full report.
-      - run: locklab compare --seeds 10000 --shard ${{ matrix.number }}/16 --quiet --json part-${{ matrix.number }}.json
-      - uses: actions/upload-artifact@v4
-        with: { name: "part-${{ matrix.number }}", path: "part-${{ matrix.number }}.json" }
+      # A repeated job keeps its run number, and so its seeds.
+      - run: |
+          locklab compare --seeds 1000 --first-seed $((GITHUB_RUN_NUMBER * 1000)) \
+            --shard ${{ matrix.number }}/8 --quiet --json part-${{ matrix.number }}.json
+      - uses: actions/upload-artifact@v7
+        with: { name: "part-${{ matrix.number }}", path: "part-${{ matrix.number }}.json", overwrite: true, retention-days: 3 }
   merge:
     needs: part
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with: { submodules: true }
       - uses: ./locklab/reports/ci/action
         with: { install-only: true }
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with: { pattern: "part-*", merge-multiple: true }
-      - run: locklab merge part-*.json -o report.json
+      - run: locklab merge part-*.json -o report.json --html report.html --junit junit.xml
       - if: always()
-        uses: actions/upload-artifact@v4
-        with: { name: report, path: report.json }
+        uses: actions/upload-artifact@v7
+        with:
+          name: report
+          overwrite: true
+          path: |
+            report.json
+            report.html
+            junit.xml

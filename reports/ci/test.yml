@@ -7,7 +7,7 @@ jobs:
   test:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with: { submodules: true }
       # Install the servers that your app.toml or adapter.toml names, and create the `.env` that it refers to.
       - run: sudo apt-get update && sudo apt-get install --yes redis-server

@@ -16,7 +16,7 @@ jobs:
           - { on: macos-latest, target: aarch64-apple-darwin }
     runs-on: ${{ matrix.on }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: rustup update stable && rustup target add ${{ matrix.target }}
       - run: |
           python3 -m venv "$RUNNER_TEMP/tools"
@@ -29,23 +29,23 @@ jobs:
       - run: |
           pip install --no-index target/packages/locklab-*.whl
           PROGRAM=$RUNNER_TEMP/tools/bin/locklab reports/packaging/package.sh ${{ matrix.target }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with: { name: "package-${{ matrix.target }}", path: target/packages/* }
   kits:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-java@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-java@v6
         with: { distribution: temurin, java-version: "17" }
       - run: for kit in node java go; do reports/packaging/package-kit.sh "$kit"; done
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with: { name: package-kits, path: target/packages/* }
   release:
     needs: [program, kits]
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with: { pattern: package-*, path: packages, merge-multiple: true }
       - env: { GH_TOKEN: "${{ github.token }}" }
         run: |
@@ -56,12 +56,12 @@ jobs:
     permissions: { contents: read, pages: write, id-token: write }
     environment: { name: github-pages, url: "${{ steps.site.outputs.page_url }}" }
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: cargo install --locked mdbook
       - run: reports/packaging/book.sh
         env: { REPOSITORY: "${{ github.server_url }}/${{ github.repository }}/blob/${{ github.sha }}" }
       - run: cargo run --release --locked -- compare --quiet --html target/book/report.html
-      - uses: actions/upload-pages-artifact@v3
+      - uses: actions/upload-pages-artifact@v5
         with: { path: target/book }
       - id: site
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5

@@ -54,7 +54,7 @@ runs:
         echo "$HOME/.cache/locklab/bin" >> "$GITHUB_PATH"
     - id: built
       if: inputs.locklab == ''
-      uses: actions/cache@v4
+      uses: actions/cache@v6
       with:
         path: ~/.cache/locklab
         key: locklab-${{ runner.os }}-${{ runner.arch }}-${{ steps.sources.outputs.hash }}
@@ -89,7 +89,7 @@ runs:
         "$GITHUB_ACTION_PATH/comment.sh" "$COMMENT" ||
           echo "::warning::Locklab could not comment; the job needs the permission pull-requests: write"
     - if: always() && steps.gate.outputs.folder != ''
-      uses: actions/upload-artifact@v4
+      uses: actions/upload-artifact@v7
       with:
         name: ${{ steps.gate.outputs.artifact }}
         path: ${{ steps.gate.outputs.folder }}

@@ -24,3 +24,5 @@ mod search;
 mod shared_options;
 #[cfg(target_os = "linux")]
 mod signals;
+#[cfg(unix)]
+mod templates;
