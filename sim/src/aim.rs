@@ -96,8 +96,8 @@ impl<'a> AimContext<'a> {
         }
     }
 
-    /// Returns the leaders, and then the next servers by number, up to this many. Returns none if
-    /// there is no leader.
+    /// Selects the leaders, and then the following servers in id order until there are `many`.
+    /// Selects no server if there is no leader.
     fn around_leaders(&self, many: usize) -> Vec<bool> {
         let servers = self.servers;
         let mut chosen = vec![false; servers];

@@ -62,7 +62,7 @@ const fn share(path: &'static str, about: &'static str, least: u64) -> NumberBou
     NumberBounds { path, about, least, most: 100 }
 }
 
-/// The event that a fault waits for, counted.
+/// Which occurrence of an event triggers a fault.
 pub(crate) const NTH: NumberBounds = NumberBounds {
     path: "fault.when.nth",
     about: "Which occurrence of the event triggers the fault.",
@@ -70,15 +70,15 @@ pub(crate) const NTH: NumberBounds = NumberBounds {
     most: 1_000_000_000,
 };
 
-/// The share of messages that a fault loses.
+/// The percentage of messages that a fault drops.
 pub(crate) const LOSS: NumberBounds =
     share("fault.loss.percent", "Percentage of messages that are lost.", 1);
 
-/// The share of messages that a fault doubles.
+/// The percentage of messages that a fault duplicates.
 pub(crate) const DUPLICATE: NumberBounds =
     share("fault.duplicate.percent", "Percentage of messages that are duplicated.", 1);
 
-/// The share of messages that a fault holds back.
+/// The percentage of messages that a fault delays to reorder them.
 pub(crate) const REORDER: NumberBounds =
     share("fault.reorder.percent", "Percentage of messages that are delayed.", 1);
 
@@ -94,7 +94,7 @@ pub(crate) const CLOCK_RATE: NumberBounds = NumberBounds {
     most: 10_000,
 };
 
-/// The irregularity of a network.
+/// The spread of a log-normal delay.
 pub(crate) const SIGMA: NumberBounds = NumberBounds {
     path: "delay.log-normal.sigma_percent",
     about: "Standard deviation of the logarithm of a delay, in percent. Applies to any log-normal \
@@ -117,6 +117,6 @@ pub const DOUBLED: NumberBounds = share(
     0,
 );
 
-/// The bounds of all integers in the network and fault tables.
+/// The bounds of all numbers in the network and fault tables.
 pub const NETWORK_AND_FAULTS: [NumberBounds; 9] =
     [LOST, DOUBLED, SIGMA, NTH, LOSS, DUPLICATE, REORDER, CLOCK_RATE, CANCEL];

@@ -18,7 +18,7 @@ const MAX_EVENTS_PER_NODE_AT_ONCE: u64 = 1_000;
 /// This many events at one instant are always allowed.
 const EVENTS_ALWAYS_ALLOWED: u64 = 10_000;
 
-/// The least number of events between two looks at the memory.
+/// The minimum number of events between two memory measurements.
 const CHECK_INTERVAL: u64 = 1 << 14;
 
 /// The minimum number of bytes that can be measured in the time of one event. A large run is
@@ -46,20 +46,20 @@ pub(crate) fn frame(nodes: usize, waiting: usize) -> u64 {
     nodes as u64 * OF_NODE + waiting as u64 * OF_WAITING
 }
 
-/// The bytes that a value takes, roughly: twice what it feeds to a hasher, for collections have room
-/// to spare, and their pointers are not hashed.
+/// Estimates the size of a value in bytes, as twice the number of bytes that it feeds to a hasher.
+/// The factor allows for the spare capacity and the pointers of collections, which are not hashed.
 pub(crate) fn memory_of(value: &impl Hash) -> u64 {
     memory_fed(|mut hasher| value.hash(&mut hasher))
 }
 
-/// Returns the same for everything that a function feeds to a hasher.
+/// Like `memory_of`, for everything that a function feeds to a hasher.
 pub(crate) fn memory_fed(feed: impl FnOnce(&mut dyn Hasher)) -> u64 {
     let mut counted = HashedBytes(0);
     feed(&mut counted);
     2 * counted.0
 }
 
-/// Counts what is hashed.
+/// A hasher that only counts the bytes that it receives.
 struct HashedBytes(u64);
 
 impl Hasher for HashedBytes {
@@ -67,7 +67,7 @@ impl Hasher for HashedBytes {
         self.0 += bytes.len() as u64;
     }
 
-    /// The same on every platform.
+    /// Counts 8 bytes on every platform.
     fn write_usize(&mut self, _: usize) {
         self.0 += 8;
     }
@@ -77,14 +77,14 @@ impl Hasher for HashedBytes {
     }
 }
 
-/// The reason for which a run ended early.
+/// The reason why a run ended early.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum EarlyEnd {
-    /// It had more events than this.
+    /// The run exceeded this event limit.
     Events(u64),
-    /// One moment had more events than this.
+    /// This many events occurred without time advancing.
     AtOnce(u64),
-    /// It took more memory than this, in MiB.
+    /// The run reached this memory limit, in MiB.
     Memory(u64),
     /// The run was interrupted.
     Stopped,
@@ -97,7 +97,7 @@ pub(crate) fn spent_at_start(plan: &Plan, nodes: usize, waiting: usize) -> Optio
     is_spent.then_some(EarlyEnd::Memory(plan.most_memory))
 }
 
-/// The resources that a run may use up, and those that it has used so far.
+/// The limits of a run, and its usage so far.
 #[derive(Debug)]
 pub(crate) struct Budget {
     most: u64,
@@ -106,9 +106,9 @@ pub(crate) struct Budget {
     most_memory: u64,
     events: u64,
     at_once: u64,
-    /// The number of the event at which the memory is looked at next.
+    /// The event count at which memory is next measured.
     next_look: u64,
-    /// The number of messages and timers from which on it is looked at sooner.
+    /// Memory is measured early if more than this many messages and timers are pending.
     most_waiting: u64,
 }
 
@@ -138,7 +138,7 @@ impl Budget {
             || self.is_measurement_due(waiting)
     }
 
-    /// Returns the budget of events that the last one is beyond, if any.
+    /// Returns the event limit that the latest event exceeded, if any.
     pub(crate) fn spent(&self) -> Option<EarlyEnd> {
         if self.events > self.most {
             return Some(EarlyEnd::Events(self.most));

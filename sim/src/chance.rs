@@ -40,7 +40,7 @@ impl Chance {
     #[inline]
     pub fn below(&mut self, bound: u64) -> u64 {
         let mut product = u128::from(self.number()) * u128::from(bound);
-        // The remainder is dear and seldom needed.
+        // Computing the remainder is expensive, and is rarely needed.
         if (product as u64) < bound {
             let threshold = bound.wrapping_neg() % bound;
             while (product as u64) < threshold {

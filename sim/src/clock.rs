@@ -10,10 +10,11 @@ use locklab_core::text::percent::Percent;
 use locklab_core::time::{Time, nanos};
 use serde::{Deserialize, Serialize};
 
-/// The reading of a wall clock when a run begins. Only that it leaves room to jump back matters.
+/// The initial reading of a wall clock. The value is arbitrary, but must leave room for backward
+/// jumps.
 const WALL_START: u64 = 1_000_000_000_000_000_000;
 
-/// One clock.
+/// The current linear segment of one clock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Line {
     since: Time,
@@ -40,7 +41,7 @@ impl Line {
         self.shown.saturating_add(u64::try_from(counted).unwrap_or(u64::MAX))
     }
 
-    /// The moment at which it shows at least `reading`; `None` if it never will.
+    /// Returns the time at which the clock reaches `reading`; `None` if it never will.
     fn due(self, reading: u64) -> Option<Time> {
         let missing = reading.saturating_sub(self.shown);
         let passed = match (missing, self.rate_percent) {

@@ -10,11 +10,11 @@ const EVENTS: usize = Trigger::REPORTED.len();
 /// Bits for all sequences of three events.
 const WORDS: usize = (EVENTS * EVENTS * EVENTS).div_ceil(64);
 
-/// Takes it down.
+/// Records the coverage of a run.
 #[derive(Debug)]
 pub(super) struct CoverageRecorder {
     struck: BTreeSet<(&'static str, Situation)>,
-    /// One bit for each sequence of three, by the positions of its events.
+    /// One bit for each sequence of three events, indexed by their positions in `Trigger::ALL`.
     sequences: Box<[u64; WORDS]>,
     /// The position of the last event, and of the one before it.
     last: Option<usize>,
@@ -29,12 +29,12 @@ impl Default for CoverageRecorder {
 }
 
 impl CoverageRecorder {
-    /// The last event.
+    /// Returns the most recent event.
     pub(super) fn last(&self) -> Option<Trigger> {
         self.last.map(|position| Trigger::ALL[position])
     }
 
-    /// The next event.
+    /// Records an event, and the sequence of three that it completes.
     pub(super) fn happened(&mut self, event: Trigger) {
         let now = event as usize;
         if let (Some(before), Some(last)) = (self.before, self.last) {
@@ -50,7 +50,7 @@ impl CoverageRecorder {
         self.struck.insert((kind, standing));
     }
 
-    /// All of it.
+    /// Returns the recorded coverage.
     pub(super) fn coverage(self) -> Coverage {
         let is_set = |bit: &usize| self.sequences[bit / 64] >> (bit % 64) & 1 == 1;
         let events = |bit: usize| {
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn events_are_known_by_their_position() {
+    fn trigger_discriminants_match_their_index_in_all() {
         for (position, event) in Trigger::ALL.into_iter().enumerate() {
             assert_eq!(event as usize, position, "{event:?}");
         }

@@ -39,7 +39,7 @@ use std::sync::Arc;
 /// The number of views.
 const VIEWS: usize = 4;
 
-/// A step at which faults can be aimed.
+/// A step at which faults can be injected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Opening {
@@ -81,7 +81,7 @@ pub struct Exploration {
     pub archive: Arc<Archive>,
     /// The source of new faults.
     pub director: Option<Director>,
-    /// The number of times that the director is called in a typical run, if it never asks for a rest.
+    /// The number of calls to the director in a typical run, if it never postpones its next call.
     pub eagerness: u64,
     /// Whether [`Explored::events`] are recorded. That costs much less than a trace.
     #[doc(hidden)]

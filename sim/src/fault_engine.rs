@@ -123,11 +123,11 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(1);
 struct ActiveFault {
     fault: usize,
     since: Time,
-    /// The nodes that it touches, the ends of its links included.
+    /// The affected nodes, including the endpoints of affected links.
     touched: NodeSet,
     /// Its target nodes and its effect on them; `None` for a link fault.
     struck: Option<(NodeSet, NodeFault)>,
-    /// For a strobe: the clocks are wrong at the moment.
+    /// For a strobe, whether the clocks are currently offset.
     displaced: bool,
 }
 
@@ -159,7 +159,7 @@ pub struct Engine {
     /// How often each fault took effect: in total, while a lock was held, and while one was
     /// awaited.
     felt: Vec<[u64; 3]>,
-    /// A lock is held, and one is awaited.
+    /// Whether any lock is currently held, and whether any client is waiting.
     now: (bool, bool),
     healed: bool,
 }
@@ -261,8 +261,9 @@ impl Engine {
 
     /// Returns the random number stream of a link fault for one pair of groups.
     ///
-    /// It is named by what the fault is and not by its position, so that taking another one out of
-    /// the plan leaves it alone. Of equal faults the earlier ones are counted.
+    /// The stream is derived from the fault's content instead of its position, so removing a
+    /// different fault from the plan does not change it. Equal faults are distinguished by how many
+    /// precede them.
     fn chance_of(&self, fault: usize, pair: usize) -> Chance {
         let (before, rest) = self.plan.faults.split_at(fault);
         let equal_before = before.iter().filter(|other| **other == rest[0]).count();
@@ -482,7 +483,8 @@ fn end_fault<E>(host: &mut dyn Host<Error = E>, strike: u64) -> Result<(), E> {
     let Fault { when, kind } = &engine.plan.faults[fault];
     if let FaultDuration::For(whole) = kind.lasting()
         && now.since(since) < whole
-        // One of several may well be the last.
+        // The heal may well interrupt the last injection of a recurring fault, so that is not
+        // reported.
         && when.every().is_none()
     {
         engine.cut_short[fault] = Some(TruncatedFault { after: now.since(since), whole });
@@ -504,7 +506,7 @@ fn end_fault<E>(host: &mut dyn Host<Error = E>, strike: u64) -> Result<(), E> {
     Ok(())
 }
 
-/// If the fault makes clocks jump to and fro, they jump.
+/// If the fault is a clock strobe, toggles the offset of its clocks and schedules the next jump.
 fn strobe<E>(host: &mut dyn Host<Error = E>, strike: u64) {
     let Some(active) = host.engine_mut().active.get_mut(&strike) else { return };
     let Some((_, NodeFault::ClockStrobes { by, every })) = active.struck else { return };

@@ -43,12 +43,12 @@ pub struct LinkQuality {
     pub duplicate_percent: u32,
 }
 
-/// The time that messages take between nodes by where these are.
+/// The message delays between nodes, based on their locations.
 #[derive(Debug)]
 struct Distances {
-    /// The place of each node, as a number.
+    /// The index of each node's location.
     places: Vec<usize>,
-    /// The delays from each place to each.
+    /// The delay for each pair of locations, indexed by source and then destination.
     delays: Vec<Vec<Delay>>,
 }
 
@@ -194,7 +194,7 @@ impl Links {
     }
 }
 
-/// The nodes that targets name for the whole run; a role names none.
+/// Resolves the targets that are fixed for the whole run. Roles select no nodes.
 fn fixed(targets: &Targets, ids: &[NodeId]) -> NodeSet {
     let servers = ids.iter().filter(|id| matches!(id, NodeId::Server(_))).count();
     let server = |id: NodeId, is: &dyn Fn(ServerId) -> bool| match id {

@@ -35,7 +35,7 @@ pub(crate) struct Station {
     pub(crate) chance: Chance,
     load: ServerLoad,
     busy_since: Option<Time>,
-    /// The time for which it was busy in each second.
+    /// Its busy time in each second.
     busy: Vec<Duration>,
     /// The time up to which the queue has been measured.
     seen: Time,
@@ -70,7 +70,7 @@ impl Station {
         self.waits += now.since(arrived).as_nanos();
     }
 
-    /// The server takes a message.
+    /// Counts a message that the server starts to process.
     pub(crate) fn takes(&mut self) {
         self.load.messages += 1;
     }
@@ -80,7 +80,7 @@ impl Station {
         self.busy_since.get_or_insert(now);
     }
 
-    /// The server is done with its step, or dead.
+    /// Records that the server has finished its step or has crashed.
     pub(crate) fn rests(&mut self, now: Time) {
         if let Some(since) = self.busy_since.take() {
             self.load.busy += now.since(since);
@@ -88,7 +88,7 @@ impl Station {
         }
     }
 
-    /// Returns the time for which the server was busy in each second of a run that ends now.
+    /// Returns the server's busy time in each second of a run that ends now.
     pub(crate) fn busy_by_second(&mut self, end: Time) -> &[Duration] {
         self.rests(end);
         &self.busy

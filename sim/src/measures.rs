@@ -103,8 +103,8 @@ pub struct WaitCounts {
     pub served: u64,
 }
 
-/// The seconds from one moment to another, each with how many milliseconds of it. What is cut off
-/// a millisecond in one second is counted in the next.
+/// Splits a period into `(second, milliseconds)` pairs. Both ends are rounded down to whole
+/// milliseconds.
 fn parts(since: Time, until: Time) -> impl Iterator<Item = (u64, u64)> {
     let (first, last) = (second_of(since), second_of(until));
     let (since, until) = (since.0 / MILLI, until.0 / MILLI);

@@ -35,7 +35,8 @@ impl NodeSet {
         self.0[slot] = true;
     }
 
-    /// Adds the chosen servers, or the other servers. Adds none if none was chosen.
+    /// Adds the chosen servers if `among` is true, and the other servers otherwise. Adds none if no
+    /// server is chosen.
     pub(crate) fn add_servers(&mut self, chosen: &[bool], among: bool) {
         if chosen.contains(&true) {
             for (member, chosen) in self.0.iter_mut().zip(chosen) {

@@ -24,13 +24,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
-/// The time from which an open workload is taken to be in its steady state.
+/// The time after which an open-loop workload is assumed to be in its steady state.
 const SETTLED: Time = Time(2_000_000_000);
 
-/// The current holders and waiters, oldest first.
+/// The current holders and waiters.
 #[derive(Debug, Default)]
 pub struct Roles {
-    /// Grants are counted, so that the newest is known.
+    /// The number of grants so far, used to identify the most recent one.
     grants: u64,
     held: BTreeMap<(ClientId, LockId), u64>,
     waits: BTreeMap<ClientId, Time>,
@@ -84,7 +84,8 @@ impl Roles {
     }
 }
 
-/// Room for the arrivals at each client, if there are any.
+/// Returns an empty arrival queue for each client, or no queues unless arrivals are fixed or
+/// Poisson.
 fn arrivals(plan: &Plan) -> Vec<VecDeque<Time>> {
     match plan.workload.arrivals {
         Arrivals::Closed | Arrivals::Scheduled(_) => Vec::new(),
@@ -102,7 +103,7 @@ pub struct Observer {
     /// The current holders and waiters; tracked only if the plan has faults.
     pub roles: Roles,
     pub(crate) watched: CoverageRecorder,
-    /// Roles cost time on every event; a plan without faults has no use for them.
+    /// Whether `roles` is updated. That adds work to every event, and only faults need the result.
     follow_roles: bool,
     monitors: Monitors,
     goals: Goals,
@@ -114,14 +115,14 @@ pub struct Observer {
     arrivals: Vec<VecDeque<Time>>,
     /// Whether each client of an open workload was ever granted a lock.
     settled: Vec<bool>,
-    /// For each of them, true from the beginning of a section to its first grant.
+    /// For each such client, true from the start of a section until its first grant.
     begun: Vec<bool>,
     /// The pending releases of an open workload's clients.
     releasing: BTreeMap<(ClientId, LockId), Time>,
     updates: UpdateCounter,
     bound: Duration,
     healed: Option<Time>,
-    /// The servers that lead, by their own belief; followed only where a trace is recorded.
+    /// The servers that believe they are leaders; tracked only if a trace is recorded.
     leaders: Vec<ServerId>,
 }
 
@@ -222,7 +223,7 @@ impl Observer {
         }
     }
 
-    /// The memory in bytes, roughly, of what the monitors know.
+    /// Estimates the memory used by the monitors, in bytes.
     pub(crate) fn memory(&self) -> u64 {
         memory_of(&self.monitors)
     }
@@ -237,7 +238,7 @@ impl Observer {
         self.watched.struck(kind, self.standing());
     }
 
-    /// The situation of the run at this moment.
+    /// Returns the current situation of the run.
     pub(crate) fn standing(&self) -> Situation {
         let (held, awaited) = self.roles.any();
         Situation { held, awaited, last: self.watched.last() }

@@ -8,7 +8,7 @@ use locklab_core::id::{ClientId, LockId, Owner};
 /// checks the locks that it reports, and every [`CHECK_INTERVAL`]-th step checks all.
 const MAX_LOCKS_ALWAYS_CHECKED: u32 = 4;
 
-/// The number of steps between two looks at the account of all locks, when there are many.
+/// The minimum number of steps between two checks of all locks, when there are many locks.
 const CHECK_INTERVAL: u64 = 1024;
 
 /// The maximum amortised cost of that check per step. For each lock, it may query each server's

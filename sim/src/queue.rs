@@ -101,20 +101,20 @@ impl<T> Queue<T> {
 /// The order of the slots, independent of their contents.
 #[derive(Clone, Debug)]
 struct Wheel {
-    /// The things that happen in the bucket at hand, and those that were put in for a moment before
-    /// it.
+    /// The events in the current bucket, and any that were scheduled for an earlier time.
     at_hand: BinaryHeap<Key>,
-    /// The number of the bucket at hand, counted from the beginning of time.
+    /// The number of the current bucket, counted from time zero.
     bucket: u64,
-    /// The first slots of the next `BUCKETS - 1` buckets, by their numbers modulo `BUCKETS`.
+    /// The list heads of the next `BUCKETS - 1` buckets, indexed by bucket number modulo `BUCKETS`.
     heads: Vec<u32>,
-    /// For each slot that is in one of them: its moment, its place, and the next slot of its bucket.
+    /// For each slot in those buckets: its time, its insertion order, and the next slot in its
+    /// bucket.
     links: Vec<(Time, u64, u32)>,
-    /// The buckets that hold anything, a bit for each.
+    /// A bitmap of the nonempty buckets.
     filled: [u64; BUCKETS as usize / 64],
-    /// The words of `filled` that are not 0, a bit for each.
+    /// A bitmap of the nonzero words of `filled`.
     filled_words: u64,
-    /// The things that happen after them.
+    /// The events beyond the range of the wheel.
     later: BinaryHeap<Key>,
 }
 
@@ -153,7 +153,7 @@ impl Wheel {
             let mut slot = self.turn()?;
             while slot != END {
                 let (at, place, next) = self.links[slot as usize];
-                // Most buckets hold one thing, which needs no order.
+                // Most buckets hold a single event, which needs no sorting.
                 if next == END && self.at_hand.is_empty() {
                     return Some((at, slot));
                 }
@@ -164,7 +164,8 @@ impl Wheel {
         self.at_hand.pop().map(|Reverse((at, _, slot))| (at, slot))
     }
 
-    /// Turns to the next bucket that holds anything, and takes its list out; `None` if nothing waits.
+    /// Advances to the next nonempty bucket, and detaches and returns the head of its list. Returns
+    /// `None` if the queue is empty.
     #[inline(always)]
     fn turn(&mut self) -> Option<u32> {
         self.bucket = match self.next_filled() {
@@ -185,14 +186,14 @@ impl Wheel {
         Some(std::mem::replace(&mut self.heads[position], END))
     }
 
-    /// The number of the first bucket after the one at hand that holds anything.
+    /// Returns the number of the first nonempty bucket after the current one.
     fn next_filled(&self) -> Option<u64> {
         let next = self.bucket + 1;
         let near = self.filled[(next / 64 % 64) as usize] >> (next % 64);
         if near != 0 {
             return Some(next + u64::from(near.trailing_zeros()));
         }
-        // The words after this one, and last this one again, for the buckets of the next turn of the wheel.
+        // Search the following words, and finally this word again, because the wheel wraps around.
         let after = next / 64 + 1;
         let words = self.filled_words.rotate_right((after % 64) as u32);
         let word = after + u64::from(NonZeroU64::new(words)?.trailing_zeros());
@@ -229,8 +230,8 @@ mod tests {
         assert_eq!(order, "abcd");
     }
 
-    /// The same pushes and pops on a plain heap give the same order, for delays from nothing to
-    /// beyond the wheel.
+    /// The queue pops events in the same order as a plain heap, for delays from zero to beyond the
+    /// range of the wheel.
     #[test]
     fn the_wheel_agrees_with_a_heap() {
         for seed in 0..20 {

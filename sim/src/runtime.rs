@@ -24,15 +24,15 @@ mod madsim_runtime {
     /// costs a tenth of an event, and only buggy code reads it.
     const FOLLOWS: u64 = 100_000_000;
 
-    /// The clock of the runtime, as it follows that of a run.
+    /// Keeps the runtime's clock in step with simulated time.
     pub(crate) struct Follower {
         clock: madsim::time::TimeHandle,
-        /// The time to which it was set last.
+        /// The simulated time at which the clock was last advanced.
         now: Time,
     }
 
     impl Follower {
-        /// The run is at this moment.
+        /// Advances the runtime's clock to `at`, if it lags by at least `FOLLOWS`.
         #[inline]
         pub(crate) fn reach(&mut self, at: Time) {
             if at.0 - self.now.0 >= FOLLOWS {
@@ -57,15 +57,14 @@ mod madsim_runtime {
 mod plain {
     use locklab_core::time::Time;
 
-    /// Follows the clock of a run: there is nothing to move along.
+    /// A stub: without madsim, there is no runtime clock to advance.
     pub(crate) struct Follower;
 
     impl Follower {
-        /// The run is at this moment.
         pub(crate) fn reach(&mut self, _: Time) {}
     }
 
-    /// Does this.
+    /// Calls the function directly, without a runtime.
     pub(crate) fn enter<T>(play: impl FnOnce(Follower) -> T) -> T {
         play(Follower)
     }

@@ -26,7 +26,7 @@ pub const STDERR_PREFIX: &str = "stderr: ";
 /// The trace of a run in progress.
 #[derive(Debug)]
 pub struct Trace {
-    /// The events that are not handed on yet, or all.
+    /// The events not yet sent to the listener, or all events if there is no listener.
     events: Vec<TraceEntry>,
     listener: Option<SyncSender<Vec<TraceEntry>>>,
 }
@@ -37,7 +37,7 @@ impl Trace {
         Self { events: Vec::new(), listener: None }
     }
 
-    /// One that hands everything on, and what it comes out of.
+    /// Creates a trace that streams its events, and returns it with the receiver of the batches.
     pub(crate) fn heard() -> (Self, Receiver<Vec<TraceEntry>>) {
         let (listener, heard) = sync_channel(WAITING);
         (Self { events: Vec::with_capacity(BATCH), listener: Some(listener) }, heard)
@@ -55,7 +55,8 @@ impl Trace {
         }
     }
 
-    /// Everything, if it was kept. What was not handed on yet is.
+    /// Returns all events if the trace keeps them. Otherwise sends the last batch to the listener,
+    /// and returns an empty list.
     pub(crate) fn finish(self) -> Vec<TraceEntry> {
         match self.listener {
             Some(listener) => {

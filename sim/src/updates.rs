@@ -19,12 +19,12 @@ pub struct Updates {
 #[derive(Debug, Default)]
 pub(crate) struct UpdateCounter {
     pub(crate) counts: Updates,
-    /// The newest version of each resource that is counted as lost, if any is.
+    /// For each resource with lost updates, the newest version that has been counted as lost.
     lost: BTreeMap<LockId, u64>,
 }
 
 impl UpdateCounter {
-    /// Counts a write that made this version of a resource out of another one.
+    /// Counts a write that created version `made` of a resource after reading version `based_on`.
     pub(crate) fn written(&mut self, lock: LockId, based_on: Version, made: Version) {
         self.counts.made += 1;
         if based_on.0.saturating_add(1) >= made.0 {

@@ -54,20 +54,20 @@ use orphans::Orphans;
 use script::Script;
 use std::sync::Arc;
 
-/// The things that wait in the queue.
+/// An event in the queue.
 #[derive(Debug)]
 enum Next {
     /// A message arrives, unless its link was cut while it was in flight.
     Arrival { from: usize, to: usize, body: MessageHandle, sent: Time, cut: bool },
-    /// A timer is due, if it is still the one that was armed then.
+    /// A timer is due, unless this generation is stale.
     Due { slot: usize, timer: TimerHandle, generation: u64 },
     /// A node's wait ends, unless this generation is stale.
     Wake { slot: usize, generation: u64 },
-    /// Something that has to do with faults is due.
+    /// An action of the fault engine is due.
     Fault(ScheduledAction),
     /// An explored run checks whether it has recovered since this time.
     Recovery { since: Time },
-    /// A node restarts after a panic that this fault excuses.
+    /// A node restarts after a panic that is attributed to data loss from this fault.
     Restart { slot: usize, fault: usize },
 }
 
@@ -78,14 +78,14 @@ pub(crate) struct World {
     system: Box<dyn AnySystem>,
     servers: usize,
     nodes: Vec<NodeState>,
-    /// The servers, if they need time for messages; empty otherwise.
+    /// The servers' load trackers; empty if the plan has no service time.
     stations: Vec<Station>,
     queue: Queue<Next>,
     now: Time,
     /// Later events are not handled.
     end: Time,
     links: Links,
-    /// Cached, so that other locks pay for no call per message.
+    /// Cached, so that locks without connections avoid a virtual call per message.
     uses_connections: bool,
     connections: Connections,
     faults: Engine,
@@ -110,7 +110,7 @@ pub(crate) struct World {
 }
 
 impl World {
-    /// The world before anything has happened.
+    /// Creates the initial state of a run.
     pub(crate) fn new(
         lock: &dyn SystemBuilder,
         plan: Arc<Plan>,
@@ -178,7 +178,7 @@ impl World {
         self.conclude(spent, bites)
     }
 
-    /// Judges a run that has reached its end, or has stopped earlier for this reason.
+    /// Computes the outcome of a run. `spent` is the reason why it stopped early, if it did.
     fn conclude(mut self, spent: Option<EarlyEnd>, bites: Vec<Bites>) -> (RunOutcome, Schedule) {
         if let Some(reason) = self.panic.take() {
             return self.fail(reason, bites);
@@ -217,7 +217,7 @@ impl World {
         None
     }
 
-    /// The reason to end the run now, if there is one.
+    /// Returns the reason to end the run now, if there is one.
     #[cold]
     fn early_end(&self, budget: &mut Budget) -> Option<EarlyEnd> {
         if runs_are_stopped() {
@@ -253,7 +253,7 @@ impl World {
         travelling.chain(withheld.map(|withheld| &withheld.body))
     }
 
-    /// The number of messages and writes of which the world has a handle.
+    /// Returns the number of message and write handles that the world holds.
     fn handles(&self) -> usize {
         let pending = self.nodes.iter().flat_map(|node| &node.pending.effects);
         let pending = pending
@@ -262,7 +262,7 @@ impl World {
         self.messages().count() + pending.count() + deletions.count()
     }
 
-    /// Drops something that will not happen.
+    /// Drops an event without handling it, and frees its message if it has one.
     fn discard(&mut self, next: Next) {
         if let Next::Arrival { body, .. } = next {
             self.system.discard_message(body);
@@ -306,7 +306,7 @@ impl World {
         self.observer.measures.servers = self.loads(end);
         let schedule = self.script.take().map(|script| script.into_schedule());
         let mut outcome = self.observer.finish(self.seed, self.steps, end, bites);
-        // Two actual holders make the better story.
+        // Prefer a violation with two actual holders, because it makes a clearer story.
         if let Some(violation) = self.deadlines.and_then(|it| it.violation)
             && !outcome.verdicts.get(&Guarantee::MutualExclusion).is_some_and(Verdict::is_broken)
         {
@@ -315,12 +315,12 @@ impl World {
         (outcome, schedule.unwrap_or_default())
     }
 
-    /// The position of a node among the nodes.
+    /// Returns the index of a node.
     fn slot(&self, node: NodeId) -> Option<usize> {
         slot_of(node, self.servers, self.plan.clients)
     }
 
-    /// The context that an aim needs now.
+    /// Returns the context for resolving fault targets at the current time.
     fn aim_context(&self, subject: Option<usize>) -> AimContext<'_> {
         AimContext::new(&*self.system, self.plan.clients, &self.observer.roles, subject)
     }
@@ -357,7 +357,7 @@ impl World {
         self.observer.record(self.now, what);
     }
 
-    /// A time from now, in whole nanoseconds.
+    /// Returns the time that is `duration` from now.
     fn after(&self, duration: std::time::Duration) -> Time {
         Time(self.now.0.saturating_add(nanos(duration)))
     }

@@ -39,11 +39,11 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Account {
     owners: BTreeMap<LockId, Vec<Owner>>,
-    /// Owners whose lease was reported to have ended while there was no account.
+    /// Owners whose lease expiry was reported while ownership was undefined.
     ended: BTreeSet<(LockId, Owner)>,
-    /// Owners that were granted a lock while there was no account.
+    /// Owners that were granted a lock while ownership was undefined.
     unlisted: BTreeSet<(LockId, Owner)>,
-    /// The modes of the owners, where a lock is shared by them.
+    /// The owners' modes, for locks that have modes.
     modes: BTreeMap<LockId, Vec<(Owner, Mode)>>,
 }
 
@@ -110,7 +110,7 @@ impl Account {
         }
     }
 
-    /// Updates the account of a lock without servers by what a peer reports.
+    /// Updates the owners of a lock without servers from a peer's report.
     fn on_peer_event(&mut self, told: LeaseEvent, report: &mut dyn FnMut(Event)) {
         let (lock, owner) = match told {
             LeaseEvent::Granted { lock, owner, .. } => {
@@ -166,8 +166,8 @@ impl Account {
         }
     }
 
-    /// Returns these owners of a lock with their modes, if it has modes and they are not those that
-    /// were reported.
+    /// Returns these owners with their modes, if the lock has modes and the result differs from the
+    /// last report.
     fn new_modes(
         &self,
         servers: &(impl ServerView + ?Sized),
@@ -183,7 +183,7 @@ impl Account {
         (modes != known).then_some(modes)
     }
 
-    /// Updates the account of one lock.
+    /// Updates the owners of one lock.
     fn look(
         &mut self,
         servers: &dyn ServerView,
@@ -199,7 +199,7 @@ impl Account {
         self.update(lock, now, modes, ran_out, report);
     }
 
-    /// Reports the leases that ran out while the servers have no account.
+    /// Reports expired leases while ownership is undefined.
     fn end_leases(
         &mut self,
         lock: LockId,
@@ -214,7 +214,7 @@ impl Account {
         }
     }
 
-    /// Takes down the owners of a lock, with their modes if those are new, and reports what has changed.
+    /// Records the owners of a lock, and their modes if they changed, and reports the changes.
     fn update(
         &mut self,
         lock: LockId,
@@ -256,7 +256,7 @@ fn in_order(mut owners: Vec<Owner>) -> Vec<Owner> {
     owners
 }
 
-/// Returns the owners that were granted this lock while there was no account.
+/// Returns the owners that were granted this lock while ownership was undefined.
 fn unlisted(
     unlisted: &BTreeSet<(LockId, Owner)>,
     lock: LockId,

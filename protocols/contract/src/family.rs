@@ -339,7 +339,7 @@ fn build_with<F: Family>(
     F::settled(protocol)
 }
 
-/// Refuses settings that a lock does not use, and those that a flag leaves without a meaning.
+/// Rejects settings that the lock does not use, or that a flag disables.
 fn check_keys(
     values: &Map<String, Value>,
     unused: &[&str],

@@ -128,7 +128,8 @@ mod tests {
         assert_eq!(StableHasher::hash_of(&(1_u8, 2_u64, "three")), 9_951_363_067_800_497_081);
     }
 
-    /// Every width counts, of signed numbers all bits, and a wide one in both halves.
+    /// Integers of any width hash alike. Signed ones are sign-extended, and 128-bit ones are hashed
+    /// as two halves.
     #[test]
     fn every_integer_type_can_be_hashed() {
         let wide = 0x0123_4567_89ab_cdef_0011_2233_4455_6677_u128;
@@ -149,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn the_hash_depends_on_the_order_and_width_of_values() {
+    fn the_hash_depends_on_the_order_and_number_of_values() {
         assert_ne!(StableHasher::hash_of(&(1_u8, 2_u8)), StableHasher::hash_of(&(2_u8, 1_u8)));
         assert_ne!(StableHasher::hash_of(&[0_u8; 3]), StableHasher::hash_of(&[0_u8; 4]));
         assert_ne!(StableHasher::hash_of(&0_u8), StableHasher::hash_of(&(0_u8, 0_u8)));

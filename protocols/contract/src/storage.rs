@@ -102,9 +102,10 @@ pub struct Resource {
 /// One owner's executed requests, recorded so that none takes effect twice.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct StorageSession {
-    /// The number and the answer of the newest request that was executed.
+    /// The number of the newest executed request, and its reply.
     last: Option<(u64, StorageReply)>,
-    /// Older numbers that have not been seen: given up by their owner, perhaps still in flight.
+    /// Older request numbers that have not been seen. Their owner abandoned them, but they may
+    /// still be in flight.
     unseen: BTreeSet<u64>,
 }
 

@@ -322,7 +322,7 @@ impl<P: Protocol> System<P> {
         self.step_into(node, input, buffers, &mut Lifted(out));
     }
 
-    /// Does the same as [`step`](Self::step), for any receiver of effects.
+    /// Like [`step`](Self::step), but passes the effects to a sink.
     fn step_into(
         &mut self,
         node: NodeId,

@@ -115,7 +115,7 @@ pub fn parse_duration(text: &str) -> Result<Duration, UsageError> {
             "`{text}` is not a duration{problem}; use a value such as `250ms`, `15s` or `1m 30s`"
         )
     })?;
-    // A run counts nanoseconds in 64 bits; a hundred years leave room to add.
+    // A run counts nanoseconds in 64 bits. A limit of 100 years leaves headroom for additions.
     if duration > Duration::from_secs(100 * 365 * 24 * 3600) {
         return Err(
             format!("the duration `{text}` exceeds the maximum of 36500days (100 years)").into()

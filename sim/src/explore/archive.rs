@@ -121,7 +121,7 @@ mod tests {
     const COMMON: u64 = 1;
     const RARE: u64 = 2;
 
-    /// Takes steps of these kinds. Returns their visits, and the number that were chosen for a fault.
+    /// Records steps of these kinds. Returns their visits, and how many were chosen for a fault.
     fn run(archive: &Archive, seed: u64, kinds: &[u64]) -> (Visits, usize) {
         let mut log = VisitLog::new(0, Arc::new(archive.clone()), 10, Chance::new(seed, &"test"));
         let step = |at| Step { at, node: NodeId::Storage, from: None, to: None, writes: false };
@@ -132,7 +132,7 @@ mod tests {
         (log.finish(100), chosen)
     }
 
-    /// Each of its 100 runs has 20 common steps, and the last one also has a rare step.
+    /// Returns an archive of 100 runs with 20 common steps each. The last run also has a rare step.
     fn archive() -> Archive {
         let mut archive = Archive::default();
         for seed in 0..100 {

@@ -66,7 +66,7 @@ impl NodeFault {
             Self::ClockSet(shift) | Self::ClockStrobes { by: shift, .. } => {
                 BrokenAssumptions { clocks_jump_by: shift.by, ..none }
             }
-            // By as much as it lasts, which the fault knows.
+            // The size of the jump is the fault's duration, which `FaultSpec::harm` fills in.
             Self::ClockFrozen => none,
             Self::ClockRate(percent) => {
                 let error = Percent::from_field(percent).abs_diff(Percent::ALL);
@@ -84,7 +84,7 @@ fn of_links(policy: LinkFault) -> BrokenAssumptions {
     match policy {
         LinkFault::Cut => BrokenAssumptions { cuts: true, ..none },
         LinkFault::Loss { .. } => BrokenAssumptions { loses: true, ..none },
-        // To the lease it is as if its owner were cut off.
+        // Lost renewals count as a partition, because they have the same effect on the lease.
         LinkFault::RenewalLoss => BrokenAssumptions { cuts: true, loses: true, ..none },
         LinkFault::Duplicate { .. } => BrokenAssumptions { duplicates: true, ..none },
         LinkFault::Delay(by) => BrokenAssumptions { delays_by: by.most(), ..none },

@@ -47,7 +47,7 @@ pub trait FaultKind: Clone {
     /// Describes the fault for a story. `time` is its duration as text, such as ` for 5s`.
     fn words(&self, time: &str) -> String;
 
-    /// Refuses what its types cannot.
+    /// Validates the constraints that the parameters' types cannot express.
     ///
     /// # Errors
     ///
@@ -60,8 +60,8 @@ pub trait FaultKind: Clone {
     /// so it can target that event's node.
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self;
 
-    /// Now and then a typical fault of this kind with its time, in the place of one that is drawn
-    /// freely.
+    /// Occasionally returns a typical fault of this kind and its injection time, to use instead of
+    /// a fully random fault.
     fn draw_typical(_: &mut Sampler<'_>) -> Option<(StrikeTime, Self)> {
         None
     }
@@ -70,7 +70,7 @@ pub trait FaultKind: Clone {
     /// storage.
     fn exaggerate(&mut self, _: &mut Extremes<'_>, _on_storage: bool) {}
 
-    /// Weaker or plainer ones, to be tried when a failure is made small.
+    /// Returns weaker or simpler variants, for shrinking.
     fn weaker(&self) -> Vec<Self> {
         Vec::new()
     }

@@ -40,7 +40,7 @@ pub enum StrikeTime {
 }
 
 impl StrikeTime {
-    /// The same without the wait for a node.
+    /// Returns the underlying time or event, without the `WhenPossible` and `Recurring` wrappers.
     fn earliest(&self) -> &Self {
         match self {
             Self::At(_) | Self::Event { .. } => self,
@@ -56,7 +56,8 @@ impl StrikeTime {
         }
     }
 
-    /// The number of the event among those of its kind; 0 if it waits for none.
+    /// Returns which occurrence of the event triggers the fault, starting at 1; 0 if it has a fixed
+    /// time.
     pub(crate) fn nth(&self) -> u32 {
         match self.earliest() {
             Self::Event { nth, .. } => *nth,

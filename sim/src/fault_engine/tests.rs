@@ -7,7 +7,7 @@ use std::convert::Infallible;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// One server, two clients and the storage.
+/// A host with one server, two clients and the storage.
 struct Notes {
     engine: Engine,
     now: Time,
@@ -32,7 +32,7 @@ impl Notes {
         notes
     }
 
-    /// Lets time pass, and everything happen that is due.
+    /// Advances time to `end`, and executes the actions that are due.
     fn until(&mut self, end: Duration) -> &mut Self {
         while let Some(entry) =
             self.agenda.first_entry().filter(|it| it.key().0 <= Time::ZERO + end)

@@ -22,13 +22,13 @@ pub struct SecondLoad {
 }
 
 impl LoadOverTime {
-    /// Counts an acquire that was due at one moment, and granted at another.
+    /// Records an acquire that was due at `since` and granted at `until`.
     pub(crate) fn add_acquire(&mut self, since: Time, until: Time) {
         let second = entry(&mut self.0, second_of(until));
         *second.acquires.entry(rounded(nanos(until.since(since)))).or_default() += 1;
     }
 
-    /// Counts a release that began at one moment, and was answered at another.
+    /// Records a release that started at `since` and completed at `until`.
     pub(crate) fn add_release(&mut self, since: Time, until: Time) {
         let second = entry(&mut self.0, second_of(until));
         *second.releases.entry(rounded(nanos(until.since(since)))).or_default() += 1;
@@ -43,7 +43,7 @@ impl LoadOverTime {
     }
 }
 
-/// Adds the time from one moment to another to the seconds that it falls into.
+/// Adds the period from `since` to `until` to the per-second totals that it overlaps.
 pub(super) fn spread(mut since: Time, until: Time, seconds: &mut Vec<Duration>) {
     for second in second_of(since)..second_of(until) {
         let next = Time::ZERO + Duration::from_secs(second + 1);

@@ -35,7 +35,7 @@ pub enum Delay {
 }
 
 impl Default for Delay {
-    /// A calm data centre: 1 to 10 ms.
+    /// Returns a typical delay within a data centre: 1 to 10 ms.
     fn default() -> Self {
         Self::Uniform(Duration::from_millis(1), Duration::from_millis(10))
     }
@@ -190,7 +190,7 @@ impl Delay {
         }
     }
 
-    /// Does the same out of line, so that the common case stays small.
+    /// The general case of `sample`. It is not inlined, so that the common case stays small.
     #[inline(never)]
     fn sample_any(&self, chance: &mut Chance) -> Duration {
         match *self {

@@ -195,7 +195,7 @@ impl Topology {
         pairs.map(|(from, to)| self.delay(from, to))
     }
 
-    /// Returns an error that names what is missing.
+    /// Validates the topology. The error names the missing location or round-trip time.
     fn check(self) -> Result<Self, String> {
         if self.servers.is_empty() || self.clients.is_empty() {
             return Err("`servers` and `clients` each need at least one location".to_owned());

@@ -16,7 +16,8 @@ pub(super) struct Connections {
 }
 
 impl Connections {
-    /// Returns when a message arrives that would, on its own, arrive at `at`.
+    /// Returns the arrival time of a message: `at`, or later if needed to keep its connection in
+    /// order.
     #[inline(never)]
     pub(super) fn arrival(&mut self, connection: Connection, at: Time, now: Time) -> Time {
         if self.last_arrivals.len() > self.limit {

@@ -1,10 +1,11 @@
 //! Checks that a holder's deadline never lies beyond that of the servers.
 //!
-//! A client cannot know whether the servers have heard from it since they sent its latest message.
-//! It may therefore trust a lock for at most one lease from the *sending* of that message, less the
-//! drift that the lock promises to tolerate. After a message, a copy of the client runs without any
-//! more messages. If the copy still holds the lock then, a partition would have given two holders,
-//! and `mutual-exclusion` is violated although this run has no such partition.
+//! A client cannot know whether the servers have received anything from it since they sent the
+//! latest message that it received. It may therefore trust a lock for at most one lease from when
+//! that message was *sent*, less the drift that the lock promises to tolerate. After a message, a
+//! copy of the client runs for that long without further messages. If the copy still holds the
+//! lock, a partition would have produced two holders, so `mutual-exclusion` is violated even though
+//! this run has no such partition.
 //!
 //! This applies only to a lock that promises exclusion on any network, and only to a client that no
 //! fault of its own has affected.
@@ -20,10 +21,10 @@ use locklab_core::system::{AnySystem, Isolation};
 use locklab_core::time::Time;
 use std::time::Duration;
 
-/// The number of checks in a run after which only late messages cause one.
+/// After this many checks in a run, only late messages trigger one.
 const ROUTINE_CHECKS: u32 = 4;
 
-/// The number of checks in a run.
+/// The maximum number of checks in a run.
 const MAX_CHECKS: u32 = 64;
 
 /// The state of the check.
@@ -32,7 +33,7 @@ pub(super) struct Deadlines {
     drift: u32,
     /// The longest lease so far; `Duration::MAX` after a grant that never expires.
     lease: Duration,
-    /// The knowledge of each node, by its slot.
+    /// The state of the check for each node, indexed by slot.
     nodes: Vec<Knowledge>,
     checks: u32,
     pub(super) violation: Option<Verdict>,
@@ -40,14 +41,14 @@ pub(super) struct Deadlines {
 
 #[derive(Clone, Copy, Default)]
 struct Knowledge {
-    /// The latest time at which a message that it has received was sent.
+    /// The latest send time among the messages that the node has received.
     as_of: Time,
     /// Whether it has received a message since its last check.
     is_new: bool,
     is_excused: bool,
 }
 
-/// Returns the drift under which this promises exclusion on any network, if it does.
+/// If this promises exclusion on any network, returns the clock drift that it tolerates.
 fn promised_drift(promise: &Promise) -> Option<u32> {
     use Assumption::{ClientsAtMost, DelayAtMost, HoldAtMost, NoLoss, NoPartition};
     let rules_out_the_partition = |it: &Assumption| {
@@ -101,7 +102,7 @@ impl Deadlines {
         self.nodes[slot].is_excused = true;
     }
 
-    /// Returns the age of a node's knowledge if a check is due.
+    /// If a check is due, returns the age of the newest message that the node has received.
     fn take_due(&mut self, slot: usize, now: Time) -> Option<Duration> {
         let node = &mut self.nodes[slot];
         let age = now.since(node.as_of);

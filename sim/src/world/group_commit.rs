@@ -8,7 +8,7 @@
 use locklab_core::time::Time;
 use std::time::Duration;
 
-/// The last sync that a server has asked for.
+/// The most recent sync that a server has requested.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct LastSync {
     begins: Time,
@@ -16,7 +16,8 @@ pub(super) struct LastSync {
 }
 
 impl LastSync {
-    /// Joins the sync that waits for the disk, or else asks for another one, and returns true then.
+    /// Joins the queued sync if it has not started yet. Otherwise schedules a new one and returns
+    /// true.
     pub(super) fn join(&mut self, now: Time, takes: Duration) -> bool {
         let is_new = self.begins <= now;
         if is_new {

@@ -11,20 +11,20 @@ use locklab_core::system::{AnySystem, MessageHandle, PendingEffect, PendingEffec
 use locklab_core::time::Time;
 use std::collections::VecDeque;
 
-/// A question that a step asked.
+/// A step's request for a clock reading or a random value.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Question {
     Clock(Clock),
     Draw(u32),
 }
 
-/// Something that came while a node could not take it.
+/// An input that was deferred while the node was blocked.
 pub(super) enum Withheld {
     Timer(TimerHandle),
     Message(WithheldMessage),
 }
 
-/// A message that arrived while the node could not take it.
+/// A message that arrived while the node was blocked.
 #[derive(Debug)]
 pub(super) struct WithheldMessage {
     pub(super) from: usize,
@@ -36,11 +36,11 @@ pub(super) struct WithheldMessage {
 /// The reason why a node's step is blocked.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Busy {
-    /// It is slow, until the wake of this generation or the end of the fault.
+    /// A slow step, until the `Wake` event with this generation or the end of the fault.
     SlowStep(u64),
-    /// It serves a message, until the wake of this generation.
+    /// Processing a message, until the `Wake` event with this generation.
     Service(u64),
-    /// Its disk syncs, until the wake of this generation.
+    /// A disk sync, until the `Wake` event with this generation.
     Sync(u64),
     /// Its disk is stalled, until the end of the fault.
     StalledDisk,
@@ -59,7 +59,7 @@ pub(super) struct NodeState {
     pub(super) has_unsynced_writes: bool,
     /// Whether its latest sync made nothing durable; `None` before the first.
     pub(super) last_sync_lied: Option<bool>,
-    /// Whether its machine is running. It is after a crash that keeps the disk intact.
+    /// Whether its machine is running. This stays true after a crash that keeps the disk intact.
     pub(super) has_power: bool,
     /// Its active faults.
     pub(super) faults: NodeFaults,
@@ -73,9 +73,9 @@ pub(super) struct NodeState {
     /// Effects of its last step that have not been applied yet.
     pub(super) pending: PendingEffects,
     pub(super) questions: VecDeque<Question>,
-    /// Timers that fell due while it could not take them, in order.
+    /// Timers that became due while it was blocked, in order.
     pub(super) withheld_timers: VecDeque<(TimerHandle, u64)>,
-    /// Messages that arrived while it could not take them, in order.
+    /// Messages that arrived while it was blocked, in order.
     pub(super) withheld_messages: VecDeque<WithheldMessage>,
     /// The number of withheld messages that still go before the next withheld timer, once that is
     /// decided.
@@ -120,7 +120,7 @@ impl NodeState {
         self.busy.is_some() || !self.faults.paused.is_empty()
     }
 
-    /// Lets the system forget the timers of this node that nothing here names any more.
+    /// Frees the handles of this node's timers that are no longer referenced.
     #[cold]
     pub(super) fn forget_timers(&mut self, slot: usize, system: &mut dyn AnySystem) {
         let pending = self.pending.effects.iter().filter_map(|effect| match effect {
@@ -131,7 +131,7 @@ impl NodeState {
         system.forget_timers(slot, &|timer| is_used.get(timer.index()) == Some(&true));
     }
 
-    /// Forgets everything that was in memory.
+    /// Marks the node as down, and discards its volatile state.
     pub(super) fn die(&mut self, system: &mut dyn AnySystem) {
         self.up = false;
         self.faults.paused.clear();

@@ -1,8 +1,9 @@
 //! What happens when a node panics.
 //!
-//! A replica that finds that synced data is gone is right to stop. So is a server whose peer
-//! contradicts what it has promised. Such a panic is a crash, and a supervisor restarts the node. Any
-//! other panic ends the run as a failure, also that of a client after a server's loss.
+//! A replica may legitimately panic when it finds that synced data is gone, and so may a server
+//! whose peer contradicts an earlier promise. Such a panic counts as a crash, and a supervisor
+//! restarts the node. Any other panic ends the run as a failure, including a client's panic after a
+//! server has lost data.
 
 use super::{Next, World};
 use crate::fault::DiskLoss;

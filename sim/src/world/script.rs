@@ -16,14 +16,14 @@ use locklab_core::text::percent::Percent;
 use locklab_core::time::nanos;
 use std::time::Duration;
 
-/// A schedule that is being written or read.
+/// A schedule that is being recorded or replayed.
 #[derive(Debug)]
 pub(super) struct Script {
     schedule: Schedule,
-    /// True if it is read.
+    /// True if the schedule is being replayed.
     plays: bool,
     ids: Vec<NodeId>,
-    /// The number of messages that each node has sent to each.
+    /// The number of messages sent on each link, indexed by `from * nodes + to`.
     sent: Vec<u32>,
     timers: Vec<u32>,
     draws: Vec<u32>,
@@ -82,7 +82,7 @@ impl Script {
 }
 
 impl World {
-    /// The fate of a message.
+    /// Decides whether and when a message arrives.
     #[inline(always)]
     pub(super) fn fate(&mut self, from: usize, to: usize) -> Fates {
         if self.script.is_none() { self.drawn_fate(from, to) } else { self.scripted_fate(from, to) }
@@ -109,7 +109,7 @@ impl World {
         }
     }
 
-    /// The time for which a timer runs.
+    /// Chooses the duration of a timer within its range.
     pub(super) fn sample(&mut self, slot: usize, span: Span) -> Duration {
         let Span { shortest, longest } = span;
         if shortest >= longest {
@@ -166,7 +166,7 @@ impl World {
         ahead
     }
 
-    /// The time that the next message takes a server.
+    /// Returns the service time of a server's next message.
     pub(super) fn service_time(&mut self, slot: usize) -> Duration {
         let time = self.plan.service_time;
         if let Delay::Constant(exactly) = time {
@@ -225,7 +225,7 @@ impl World {
                     }
                     true
                 }
-                // Whether it was held back shows in when it arrives.
+                // Count the message as reordered if it arrives later than the link's maximum delay.
                 LinkFault::Reorder { .. } => {
                     arrives.first().is_some_and(|first| *first > quality.delay.most())
                 }

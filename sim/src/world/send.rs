@@ -87,7 +87,7 @@ impl World {
         true
     }
 
-    /// The time that the message takes, and that of a second copy of it; or why it never arrives.
+    /// Samples the delay of a message and of its duplicate, if any, or returns why it is dropped.
     #[inline(always)]
     pub(super) fn drawn_fate(&mut self, from: usize, to: usize) -> Fates {
         let faults = &mut self.faults;

@@ -9,7 +9,7 @@ use locklab_core::system::HostInput;
 use locklab_core::time::Time;
 use std::time::Duration;
 
-/// The servers among these nodes, if messages take them any time.
+/// Returns a load tracker for each server, or none if the plan has no service time.
 pub(super) fn stations(plan: &Plan, ids: &[NodeId], seed: u64) -> Vec<Station> {
     if plan.service_time == Delay::Constant(Duration::ZERO) {
         return Vec::new();
@@ -19,7 +19,7 @@ pub(super) fn stations(plan: &Plan, ids: &[NodeId], seed: u64) -> Vec<Station> {
 }
 
 impl World {
-    /// The time that an input takes a node: messages take servers some. Timers and answers take none.
+    /// Returns the service time of an input. It is zero except for messages at servers.
     #[inline(always)]
     pub(super) fn service(&mut self, slot: usize, input: &HostInput) -> Duration {
         let Some(station) = self.stations.get_mut(slot) else { return Duration::ZERO };
@@ -57,7 +57,7 @@ impl World {
         }
     }
 
-    /// The load of each server, at the end of the run.
+    /// Returns the load of each server at the end of the run.
     pub(super) fn loads(&mut self, end: Time) -> Vec<ServerLoad> {
         for station in &mut self.stations {
             self.observer.measures.load.add_server(station.busy_by_second(end));

@@ -43,7 +43,7 @@ impl World {
         self.run_until_blocked(slot);
     }
 
-    /// A message arrives.
+    /// Handles the arrival of a message.
     pub(super) fn arrive(&mut self, from: usize, to: usize, body: MessageHandle, sent: Time) {
         let node = &mut self.nodes[to];
         if !node.up {
@@ -80,7 +80,8 @@ impl World {
         self.step(to, HostInput::Message(from, body));
     }
 
-    /// A timer is due, if it is still armed so.
+    /// Handles a timer's queue entry. Stale entries are ignored, and postponed timers are queued
+    /// again.
     pub(super) fn due(&mut self, slot: usize, timer: TimerHandle, generation: u64) {
         let node = &mut self.nodes[slot];
         let Some(armed) = node.timers.get_mut(timer) else { return };
@@ -125,7 +126,7 @@ impl World {
         }
     }
 
-    /// One step of a node that is up; its effects wait to be applied.
+    /// Steps a running node, and queues its effects without applying them.
     #[inline(always)]
     fn step(&mut self, slot: usize, input: HostInput) {
         self.steps += 1;
@@ -215,8 +216,8 @@ impl World {
         }
     }
 
-    /// The next of what a node could not take when it came. Where both a timer and messages wait, it
-    /// is decided once for each timer how many of the messages go before it.
+    /// Returns the next deferred input. If both timers and messages are waiting, the number of
+    /// messages that precede a timer is decided once per timer.
     #[inline(never)]
     fn next_withheld(&mut self, slot: usize) -> Option<Withheld> {
         let node = &mut self.nodes[slot];
@@ -310,7 +311,7 @@ impl World {
         }
     }
 
-    /// Puts a timer into the queue, at the place that it has.
+    /// Queues a timer at its reserved position.
     fn queue_timer(queue: &mut Queue<Next>, slot: usize, armed: &mut Armed) {
         let Some((due, place)) = armed.due else { return };
         let Armed { timer, generation, .. } = *armed;
@@ -344,7 +345,7 @@ impl World {
         changed
     }
 
-    /// Writes or syncs, or waits for the disk to be able to.
+    /// Applies a write or a sync, or blocks the node until its disk is ready.
     #[inline(never)]
     fn use_disk(&mut self, slot: usize, effect: PendingEffect) {
         let node = &mut self.nodes[slot];
@@ -400,7 +401,7 @@ impl World {
         }
     }
 
-    /// Looks at the servers' account of all locks again.
+    /// Rechecks the owners of all locks, and reports the changes.
     pub(super) fn sweep(&mut self, slot: usize) {
         let is_pending = will_report(&self.nodes[..self.servers]);
         for event in self.owners.look(&*self.system, self.plan.workload.locks, is_pending) {
@@ -409,7 +410,7 @@ impl World {
     }
 }
 
-/// Returns a test of whether one of these servers has yet to report an event.
+/// Returns a predicate that is true for events that one of these servers has yet to report.
 fn will_report(servers: &[NodeState]) -> impl Fn(&Event) -> bool + '_ {
     |event| servers.iter().any(|server| server.pending.events.contains(event))
 }

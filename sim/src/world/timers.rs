@@ -5,10 +5,10 @@ use locklab_core::contract::{Clock, Reading};
 use locklab_core::system::TimerHandle;
 use locklab_core::time::Time;
 
-/// The number of handles that a node may have given out before any is taken back.
+/// The number of handles that a node may use before any are reclaimed.
 const FEW_HANDLES: usize = 64;
 
-/// A timer that runs.
+/// An armed timer.
 ///
 /// Most timers are rearmed before they fire. A postponed timer therefore keeps its queue entry.
 /// When that entry comes due, the timer is queued again, at the position that it reserved when it
@@ -23,18 +23,19 @@ pub(super) struct Armed {
     pub(super) deadline: Reading,
     /// Its deadline, and its position among the events at that time; `None` if its clock is frozen.
     pub(super) due: Option<(Time, ArrivalOrder)>,
-    /// The arming of which there is an entry in the queue, and when that comes.
+    /// The generation and the time of its queue entry, if it has one.
     pub(super) queued: Option<(u64, Time)>,
 }
 
-/// The timers of a node that run.
+/// The armed timers of a node.
 #[derive(Default)]
 pub(super) struct Timers {
-    /// A place for each handle that the node has used.
+    /// One entry for each handle that the node has used.
     armed: Vec<Option<Armed>>,
-    /// The handles that were in use when the others were last taken back.
+    /// The number of handles that were in use after the last reclamation.
     in_use: usize,
-    /// The times since then that a timer was named which did not run: each may have been a new one.
+    /// The number of times since then that a timer was armed or disarmed while not running. Each
+    /// may have allocated a handle.
     named: usize,
 }
 
@@ -43,7 +44,7 @@ impl Timers {
         self.armed.get_mut(timer.index())?.as_mut()
     }
 
-    /// Arms a timer. One that ran already keeps its entry in the queue.
+    /// Arms a timer. If it was already armed, it keeps its queue entry.
     pub(super) fn arm(&mut self, armed: Armed) -> &mut Armed {
         let place = self.place(armed.timer);
         let queued = place.as_ref().and_then(|known| known.queued);
@@ -77,8 +78,8 @@ impl Timers {
         self.armed.len() > FEW_HANDLES && self.named > self.in_use.max(self.armed.len() / 2)
     }
 
-    /// Returns, by their indices, which handles are in use: those of the timers that run, and these. The others are
-    /// taken back.
+    /// Returns a flag for each handle index, set for the armed timers and for `others`. The caller
+    /// reclaims the remaining handles.
     pub(super) fn keep(&mut self, others: impl Iterator<Item = TimerHandle>) -> Vec<bool> {
         let mut is_used: Vec<bool> = self.armed.iter().map(Option::is_some).collect();
         for timer in others {

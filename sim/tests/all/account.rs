@@ -1,6 +1,6 @@
-//! A lease that the servers have let run out is not taken for a lock that was lost: neither if
-//! their account is looked at while the server that did so still waits for its disk, nor if there
-//! is no account at that moment.
+//! An expired lease must not be reported as a lost lock. This holds even if the owners are checked
+//! while the server that expired it is waiting for its disk, or if ownership is undefined at that
+//! time.
 
 use locklab_protocols::contract::{Disk, Event};
 use locklab_protocols::prelude::*;
@@ -8,11 +8,11 @@ use locklab_sim::fault::{Crash, DiskLoss, Fault, FaultDuration, FaultSpec, Strik
 use locklab_sim::outcome::TraceEvent;
 use locklab_sim::{Plan, Recording, run};
 
-/// Server 1 lets the lease of client 1 run out and syncs before it says so; server 2 ticks, so
-/// that the account is looked at meanwhile.
+/// Server 1 expires the lease of client 1, and syncs before it reports the expiry. Server 2 has a
+/// periodic timer, so that the owners are checked during the sync.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct SaysLate {
-    /// True if there is an account only while both are up.
+    /// Whether ownership is defined only while both servers are up.
     needs_both: bool,
 }
 
@@ -107,7 +107,7 @@ impl Protocol for SaysLate {
     }
 }
 
-/// The events that tell of the end of the lease, with these faults.
+/// Runs the lock with these faults, and returns the events that report the end of the lease.
 fn told(lock: SaysLate, faults: Vec<Fault>) -> Vec<&'static str> {
     let plan = Plan {
         clients: 1,
@@ -131,15 +131,15 @@ fn told(lock: SaysLate, faults: Vec<Fault>) -> Vec<&'static str> {
 }
 
 #[test]
-fn a_lease_that_ran_out_is_ended_and_not_lost() {
+fn an_expiry_that_waits_for_a_sync_is_not_reported_as_a_lost_lock() {
     let lock = SaysLate { needs_both: false };
     assert_eq!(told(lock, Vec::new()), ["ended", "nobody", "expired"]);
 }
 
-/// Server 2 is down when the lease runs out. It is said at once that the lease has ended, and not
-/// once more when there is an account again.
+/// Server 2 is down when the lease expires. The expiry is reported immediately, and is not repeated
+/// when ownership is defined again.
 #[test]
-fn a_lease_that_ran_out_while_there_was_no_account_is_ended() {
+fn an_expiry_while_ownership_is_undefined_is_reported_once() {
     let lock = SaysLate { needs_both: true };
     let crash = Crash {
         target: Target::Server(ServerId(2)).into(),

@@ -1,5 +1,5 @@
-//! A run that would not end, or would take all memory, ends by itself, and nothing of it counts as
-//! held.
+//! A run that would never finish or would exhaust memory stops at its limit, and reports no
+//! guarantee as held.
 
 use locklab_protocols::application::Workload;
 use locklab_protocols::contract::{Guarantee, Trigger};
@@ -17,7 +17,7 @@ use std::time::Duration;
 const SECOND: Duration = Duration::from_secs(1);
 const DAY: Duration = Duration::from_secs(24 * 3_600);
 
-/// The one reason for which nothing is known of a run.
+/// Asserts that all verdicts are unknown for the same reason, and returns that reason.
 fn reason(outcome: &RunOutcome) -> &str {
     let reasons = outcome.verdicts.values().map(|verdict| match verdict {
         Verdict::Unknown { reason } => reason.as_str(),
@@ -30,7 +30,7 @@ fn reason(outcome: &RunOutcome) -> &str {
 }
 
 #[test]
-fn a_run_ends_with_its_budget_and_says_where_it_stood() {
+fn a_run_stops_at_its_event_limit_and_reports_the_time() {
     let hundred_years = Plan { settle: 36_500 * DAY, most_events: 50_000, ..Plan::default() };
     let outcome = run(&Ttl::default(), &hundred_years, 1, Recording::Nothing);
     let expected = format!(
@@ -48,9 +48,9 @@ fn a_run_ends_with_its_budget_and_says_where_it_stood() {
     assert!(reason(&outcome).starts_with("the limit of 200000 events"));
 }
 
-/// Nothing takes any time, so everything happens at the first moment.
+/// All delays are zero, so every event occurs at time zero.
 #[test]
-fn a_run_that_stands_still_in_time_ends() {
+fn a_run_stops_if_time_does_not_advance() {
     let now = Duration::ZERO;
     let workload =
         Workload { think: now.into(), hold: now.into(), retry: now.into(), ..Workload::default() };
@@ -68,7 +68,7 @@ fn a_run_that_stands_still_in_time_ends() {
 }
 
 #[test]
-fn what_broke_within_the_budget_is_broken() {
+fn a_violation_before_the_event_limit_is_still_reported() {
     let kind =
         Pause { target: Target::Subject.into(), lasting: FaultDuration::For(15 * SECOND) }.into();
     let (event, at, after) = (Trigger::Granted, Targets::default(), Duration::ZERO);
@@ -81,9 +81,9 @@ fn what_broke_within_the_budget_is_broken() {
     assert!(unknown(Guarantee::GrantExclusion) && unknown(Guarantee::Progress));
 }
 
-/// Requests to the storage take an hour, and are repeated all the while.
+/// Storage requests take an hour to arrive, and are retried continuously in the meantime.
 #[test]
-fn a_run_that_fills_the_memory_ends_and_says_where_it_stood() {
+fn a_run_stops_at_its_memory_limit_and_reports_the_time() {
     let storage_timeout = Duration::from_micros(500);
     let workload = Arc::new(Workload { storage_timeout, ..Workload::default() });
     let delay = Delay::Constant(3_600 * SECOND);
@@ -106,9 +106,10 @@ fn a_run_that_fills_the_memory_ends_and_says_where_it_stood() {
     assert_eq!(within(1_024).end, Time::ZERO + 75 * SECOND);
 }
 
-/// Each node greets every other one when it starts: a million messages before anything has happened.
+/// Each node sends a message to every other node at startup: a million messages before the first
+/// event.
 #[test]
-fn nodes_that_greet_all_others_are_too_many_before_the_first_event() {
+fn startup_messages_can_exceed_the_memory_limit_before_the_first_event() {
     let plan = Plan { clients: 1_000, most_memory: 16, ..Plan::default() };
     let lock = Dlm { dead_after: SECOND, ..Dlm::default() };
     let outcome = run(&lock, &plan, 1, Recording::Nothing);

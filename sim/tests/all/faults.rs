@@ -1,5 +1,5 @@
-//! Every fault of the vocabulary bites a real lock, is counted as it bites, ends, and is made
-//! `not-exercised` where it never bit.
+//! Every kind of simulated fault takes effect on a built-in lock, has its effects counted, and
+//! ends. A fault without any effect makes its run `not-exercised`.
 
 use locklab_protocols::contract::{Event, Guarantee, HostEvent, Trigger, WorkEvent};
 use locklab_protocols::id::{ClientId, NodeId, ServerId};
@@ -56,7 +56,8 @@ fn a_write_that_a_crash_interrupts_is_reported_only_if_it_survives() {
     }
 }
 
-/// One of each kind that a single server can feel, and of those that few locks can.
+/// Returns one fault of each simulated kind: those that affect a single-server lock, and those that
+/// affect only some locks.
 fn one_of_each() -> Vec<FaultSpec> {
     let lasting = FaultDuration::For(5 * SECOND);
     let all = Targets::default;
@@ -114,7 +115,7 @@ fn play_raft(faults: Vec<Fault>) -> RunOutcome {
 }
 
 #[test]
-fn every_kind_bites_and_ends() {
+fn every_fault_kind_takes_effect_and_ends() {
     let kinds = one_of_each();
     let names: Vec<&str> = kinds.iter().map(FaultSpec::name).collect();
     // State machines have no futures to drop; the tests of the async host cover `cancel`.
@@ -139,14 +140,14 @@ fn every_kind_bites_and_ends() {
 }
 
 #[test]
-fn a_fault_that_bites_nothing_makes_the_run_not_exercised() {
+fn a_fault_without_effect_makes_the_run_not_exercised() {
     let calm = play(Vec::new());
     assert_eq!(calm.verdicts[&Guarantee::MutualExclusion], Verdict::Held);
     let target = Target::Server(ServerId(5)).into();
     let outcome = play(vec![fault(pause(target))]);
     assert_eq!(outcome.bites[0].count, 0);
     assert!(outcome.verdicts.values().all(|verdict| *verdict != Verdict::Held));
-    // With one server there are no halves to part.
+    // A single server cannot be partitioned into halves.
     let halves = Partition {
         sides: Vec::new(),
         shape: Some(PartitionShape::Halves),
@@ -157,8 +158,8 @@ fn a_fault_that_bites_nothing_makes_the_run_not_exercised() {
 }
 
 #[test]
-fn a_cut_takes_what_is_in_flight_with_it() {
-    // Every message takes a second; the cut falls between the sending and the arrival.
+fn a_cut_drops_messages_in_flight() {
+    // Every message takes a second, so the cut starts while some are in flight.
     let lasting = FaultDuration::For(SECOND);
     let cut =
         Cut { from: Target::Clients.into(), to: server(), one_way: true, lasting, reset: None };
@@ -189,7 +190,7 @@ fn a_cut_takes_what_is_in_flight_with_it() {
 }
 
 #[test]
-fn a_slow_step_is_over_when_its_fault_is() {
+fn a_slow_step_completes_when_its_fault_ends() {
     let step = Duration::from_secs(3600);
     let slow = Slow { target: server(), step, lasting: FaultDuration::For(5 * SECOND) };
     let outcome = play(vec![fault(FaultSpec::Slow(slow))]);
@@ -253,7 +254,7 @@ fn crashes_that_overlap_keep_a_node_down_until_the_last_one_ends() {
 }
 
 #[test]
-fn taking_a_fault_out_changes_nothing_before_it() {
+fn removing_a_fault_leaves_the_earlier_trace_unchanged() {
     let loss = |percent, at| Fault {
         when: StrikeTime::At(at),
         kind: FaultSpec::Loss(Loss {

@@ -1,4 +1,4 @@
-//! The duties of a host, held by the simulator. The tests are those of every host.
+//! Runs the shared tests of the host contract on the simulator.
 
 mod duties;
 
@@ -13,17 +13,17 @@ fn host(script: Script, plan: Plan) -> RunOutcome {
 }
 
 #[test]
-fn every_duty_is_kept() {
+fn the_simulator_satisfies_the_host_contract() {
     for (name, duty) in DUTIES {
         println!("{name}");
         duty(&host);
     }
 }
 
-/// If nobody asks for an order, chance decides, and its decision is played from a schedule. Without
-/// one, timers come first, as they always did when old schedules were written.
+/// By default the order is random, and a schedule replays it. If the schedule has no entry, timers
+/// come first, as older schedules assume.
 #[test]
-fn duty_2_after_a_pause_any_order_may_come() {
+fn duty_2_timers_and_messages_interleave_in_any_order_after_a_pause() {
     let mut seen = BTreeSet::new();
     for seed in 0..40 {
         let by_seed = |script, plan: Plan| {
@@ -43,7 +43,7 @@ fn duty_2_after_a_pause_any_order_may_come() {
     assert_eq!(after_a_pause(&plain, AfterPause::AnyOrder)[1..].join(", "), every[0]);
 }
 
-/// Only a simulator can keep this duty to the nanosecond.
+/// Only a simulator can fire a timer exactly on time.
 #[test]
 fn a_timer_fires_when_it_is_due_and_not_later() {
     let outcome = host(Script::ArmTwice, duties::plan(Vec::new()));

@@ -1,4 +1,5 @@
-//! Faults that wait for what no node reports: elections and sessions. And renewals that are lost.
+//! Tests of faults triggered by events that no node reports (elections and sessions), and of
+//! renewal loss.
 
 use locklab_protocols::contract::Trigger;
 use locklab_protocols::id::{ClientId, NodeId};
@@ -23,7 +24,7 @@ fn at(event: Trigger, nth: u32, kind: impl Into<FaultSpec>) -> Fault {
 }
 
 #[test]
-fn a_fault_strikes_as_a_server_begins_to_lead() {
+fn a_fault_can_be_triggered_by_a_new_leader() {
     let dies = Crash {
         target: Target::Subject.into(),
         lasting: FaultDuration::For(SECOND),
@@ -46,7 +47,7 @@ fn a_fault_strikes_as_a_server_begins_to_lead() {
 }
 
 #[test]
-fn a_fault_strikes_a_client_as_its_session_comes_and_goes() {
+fn a_fault_can_be_triggered_when_a_session_ends_or_opens() {
     let (target, lasting) =
         (Targets::from(Target::Client(ClientId(2))), FaultDuration::For(SECOND / 100));
     let ends = EndSession { target, lasting };
@@ -64,7 +65,7 @@ fn a_fault_strikes_a_client_as_its_session_comes_and_goes() {
 }
 
 #[test]
-fn renewals_are_lost_and_nothing_else() {
+fn renewal_loss_drops_only_renewals_from_the_targeted_client() {
     let (first, second) = (NodeId::Client(ClientId(1)), NodeId::Client(ClientId(2)));
     let from = Targets::from(Target::Client(ClientId(1)));
     let kind =

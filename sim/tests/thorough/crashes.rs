@@ -1,9 +1,9 @@
-//! A crash of a server at every effect of every step, one after the other, not at random.
+//! Crashes a server at every effect of every step, exhaustively.
 //!
-//! Two clients want the same two locks. The calm run is played once and its effects are counted;
-//! then it is played again for each of them: the server whose effect it is crashes right before it,
-//! with and without its unsynced writes, and comes back at once, later or never. How a lock is
-//! played, and what must be true in the end, stands in its folder (`crashes.rs`).
+//! Two clients contend for the same two locks. A fault-free run counts the servers' effects, and
+//! the run is then repeated for each effect. The server crashes immediately before that effect,
+//! with or without losing its unsynced writes, and restarts immediately, later or never. The
+//! `crashes.rs` in each lock's directory defines how the lock is run and what must hold at the end.
 
 mod host;
 

@@ -1,5 +1,5 @@
-//! A run of a lock without its types is the run of the lock: the same hash, verdicts, measures and
-//! trace, also when servers crash, lose what they wrote, and fault plans aim at the leader.
+//! A type-erased lock must produce the same hash, verdicts, metrics and trace as the typed lock,
+//! even when servers crash or lose writes and when faults target the leader.
 
 use locklab_protocols::locks;
 use locklab_sim::fault::{
@@ -10,7 +10,8 @@ use std::time::Duration;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// The leader crashes with its disk at hand, every server loses its last writes, the holder pauses.
+/// Returns a plan in which messages are lost, the leader crashes with its disk intact, all servers
+/// lose their unsynced writes, the holder pauses, and the clients crash.
 fn plan() -> Plan {
     let lasting = FaultDuration::For(SECOND);
     let at = |seconds: u32, kind| Fault { when: StrikeTime::At(seconds * SECOND), kind };

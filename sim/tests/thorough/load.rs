@@ -1,8 +1,9 @@
-//! Servers that need time, held against queueing theory where that is exact.
+//! Compares server queueing with the exact results of queueing theory.
 //!
-//! Arrivals are a Poisson process, and servers take one message after the other, so the mean time in line is
-//! known in closed form (Pollaczek and Khinchine): `ρ s (1 + c²) / (2 (1 - ρ))` for a mean service time `s`,
-//! a share `ρ` of the time in which the server is busy, and service times that vary by `c` of their mean.
+//! Arrivals are a Poisson process and a server processes one message at a time, so the mean
+//! queueing time is given by the Pollaczek-Khinchine formula: `ρ s (1 + c²) / (2 (1 - ρ))`. Here
+//! `s` is the mean service time, `ρ` is the server's utilisation, and `c` is the coefficient of
+//! variation of the service time.
 
 use locklab_protocols::application::{Arrivals, Workload};
 use locklab_protocols::prelude::*;
@@ -11,7 +12,7 @@ use locklab_sim::network::{Delay, Network};
 use locklab_sim::{Plan, Recording, play, run, write_down};
 use std::sync::Arc;
 
-/// A lock that needs no servers, and sends one a message for each section.
+/// A lock whose clients grant every acquire locally, and send the server one message for each.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Counter;
 
@@ -72,7 +73,8 @@ impl Protocol for Counter {
 
 const SERVICE: Duration = Duration::from_millis(1);
 
-/// Ten clients that send a message each 20 ms in the mean, and are done with each section at once.
+/// Returns a plan with ten clients that each send a message every 20 ms on average, and release the
+/// lock immediately.
 fn busy(service_time: Delay, lasts: Duration) -> Plan {
     let arrivals = Arrivals::Poisson(Duration::from_millis(20));
     let workload = Workload { arrivals, hold: Duration::ZERO.into(), ..Workload::default() };
@@ -89,7 +91,8 @@ fn busy(service_time: Delay, lasts: Duration) -> Plan {
     }
 }
 
-/// Holds a long run against the mean time in line, in units of the service time.
+/// Asserts that the mean queueing time of a long run is close to `expected`, in units of the
+/// service time.
 fn agrees(service_time: Delay, expected: f64) {
     let plan = busy(service_time, Duration::from_secs(998));
     let load = run(&Counter, &plan, 1, Recording::Nothing).measures.servers[0];
@@ -101,19 +104,19 @@ fn agrees(service_time: Delay, expected: f64) {
 }
 
 #[test]
-fn constant_services_wait_as_in_the_queue_m_d_1() {
+fn constant_service_times_match_an_m_d_1_queue() {
     agrees(Delay::Constant(SERVICE), 0.5 / (2.0 * 0.5));
 }
 
 #[test]
-fn exponential_services_wait_as_in_the_queue_m_m_1() {
+fn exponential_service_times_match_an_m_m_1_queue() {
     let most = Duration::from_secs(1);
     agrees(Delay::Exponential { mean: SERVICE, most }, 0.5 / 0.5);
 }
 
-/// How long a message takes a server is chance too, and written down like the rest.
+/// Service times are random too, so a schedule records them like other decisions.
 #[test]
-fn a_busy_run_is_played_again_without_its_seed() {
+fn a_run_with_random_service_times_replays_without_its_seed() {
     let time = Delay::Exponential { mean: SERVICE, most: Duration::from_secs(1) };
     let plan = busy(time, Duration::from_secs(2));
     let (written, schedule) = write_down(&Counter, &plan, 7, Recording::Nothing);

@@ -1,4 +1,4 @@
-//! Changes of owners, while there is an account and while there is none.
+//! Tests of ownership changes, including periods in which ownership is undefined.
 
 use super::*;
 use crate::contract::scripted::ScriptedServers;
@@ -11,18 +11,18 @@ fn owner(client: u32) -> Owner {
     Owner::first(ClientId(client))
 }
 
-/// Returns servers whose account lists these owners.
+/// Returns servers that report these owners.
 fn saying(owners: BTreeMap<LockId, Vec<Owner>>) -> ScriptedServers {
     ScriptedServers { owners: Some(owners) }
 }
 
-/// Returns servers whose account lists these clients as owners of the first lock.
+/// Returns servers that report these clients as owners of the first lock.
 fn say(clients: &[u32]) -> ScriptedServers {
     let owners = clients.iter().map(|client| owner(*client)).collect();
     saying(BTreeMap::from([(L1, owners)]))
 }
 
-/// Servers that have no account.
+/// Servers that cannot determine the owners.
 const SILENT: ScriptedServers = ScriptedServers { owners: None };
 
 fn owned(clients: &[u32]) -> Event {
@@ -33,7 +33,7 @@ fn ended(client: u32) -> Event {
     Event::LeaseEnded { lock: L1, owner: owner(client) }
 }
 
-/// Updates both locks; the leases of these clients on the first one ran out.
+/// Updates both locks. `ran_out` lists the clients whose lease on the first lock has expired.
 fn look(account: &mut Account, says: &ScriptedServers, ran_out: &[u32]) -> Vec<Event> {
     let mut reported = Vec::new();
     let of = |lock, of: Owner| lock == L1 && ran_out.contains(&of.client.0);
@@ -121,7 +121,7 @@ fn an_expiry_while_owners_are_unknown_is_reported_once() {
 }
 
 #[test]
-fn an_owner_that_outlasts_a_gap_in_the_account_can_lose_its_lock_later() {
+fn an_owner_still_listed_after_a_reported_expiry_can_expire_again() {
     let mut account = Account::default();
     look(&mut account, &say(&[1]), &[]);
     assert_eq!(look(&mut account, &SILENT, &[1]), [ended(1)]);

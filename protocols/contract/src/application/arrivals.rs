@@ -38,19 +38,19 @@ pub enum Scheduler {
     TaskQueue,
 }
 
-/// The number of equally likely draws that an interval is made of.
+/// The number of equally likely random values from which an interval is sampled.
 pub(super) const DRAWS: u32 = 1 << 31;
 
-/// The draw of which the mean comes: `DRAWS / e`, rounded.
+/// The random value that corresponds to the mean interval: `DRAWS / e`, rounded.
 const MEAN: u32 = 790_015_084;
 
 /// ln 2 in units of 2^-32.
 const LN_2: u128 = 2_977_044_472;
 
-/// Returns an interval that is exponentially distributed over the draws below [`DRAWS`].
+/// Maps a uniform random value below [`DRAWS`] to an exponentially distributed interval.
 ///
-/// It is `-ln(u)` times the mean, in integer arithmetic, so that all platforms agree. A draw of 0,
-/// which is what a run without randomness gets, gives the mean itself.
+/// The result is `-ln(u)` times the mean, computed with integers so that all platforms agree. A
+/// value of 0, which a run without randomness receives, gives the mean itself.
 pub(super) fn exponential(mean: Duration, draw: u32) -> Duration {
     let odd = 2 * ((draw % DRAWS + MEAN) % DRAWS) + 1;
     let logarithm = (32 << 32) - binary_logarithm(odd.into());
@@ -58,14 +58,14 @@ pub(super) fn exponential(mean: Duration, draw: u32) -> Duration {
     Duration::from_nanos(u64::try_from((halvings * LN_2) >> 32).unwrap_or(u64::MAX))
 }
 
-/// Returns the part of an interval that a draw below [`DRAWS`] stands for.
+/// Returns the fraction `draw / DRAWS` of an interval, for a value below [`DRAWS`].
 pub(super) fn part(interval: Duration, draw: u32) -> Duration {
     let part = u128::from(nanos(interval)) * u128::from(draw % DRAWS) / u128::from(DRAWS);
     Duration::from_nanos(u64::try_from(part).unwrap_or(u64::MAX))
 }
 
-/// Returns the logarithm to the base 2 of a number from 1 to 2^32, in units of 2^-32: each squaring of what
-/// is left after the whole part gives one more binary digit.
+/// Returns the base-2 logarithm of a number from 1 to 2^32, in units of 2^-32. Each squaring of the
+/// mantissa yields one more binary digit.
 fn binary_logarithm(number: u64) -> u64 {
     let whole = number.ilog2();
     let mut rest = number << (62 - whole);
@@ -94,7 +94,7 @@ mod tests {
         }
     }
 
-    /// Mean and variance of an exponential distribution, over draws that are spread evenly.
+    /// Checks the mean, variance and tail of the distribution over evenly spaced random values.
     #[test]
     fn intervals_are_exponential() {
         let drawn = (0..DRAWS).step_by(10_007).map(|draw| exponential(SECOND, draw).as_secs_f64());

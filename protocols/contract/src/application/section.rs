@@ -51,18 +51,18 @@ struct Held {
 /// The progress of an application through its section.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 enum Phase {
-    /// Between two sections, or before another try.
+    /// Between two sections, or waiting to retry.
     Thinking,
-    /// Waiting for the next lock that it wants.
+    /// Waiting for the next lock to be granted.
     Acquiring,
-    /// Waiting for the storage's answer to the read of the held lock at this position.
+    /// Waiting for the storage's reply to the read for the held lock at this index.
     Reading(usize),
     Working,
-    /// After the check; the write is the very next thing.
+    /// The check has passed, and the write is the next step.
     Committed,
-    /// Waiting for the storage's answer to the write of the held lock at this position.
+    /// Waiting for the storage's reply to the write for the held lock at this index.
     Writing(usize),
-    /// Waiting for the lock that it has to read, to write as well.
+    /// Waiting for write mode on the lock that it holds in read mode.
     Upgrading,
     /// Releasing its locks, one after the other.
     Releasing,
@@ -94,15 +94,15 @@ pub struct Application {
     /// The number of releases that its client has not reported yet.
     released: u32,
     sections: u32,
-    /// Whether this section only reads, once that is drawn.
+    /// Whether this section is read-only; `None` until that is chosen.
     reads: Option<bool>,
-    /// For a lock that is asked for in all six modes: that of this section, once it is drawn.
+    /// Set if the lock uses all six modes. The inner value is this section's mode, once chosen.
     six_modes: Option<Option<Mode>>,
-    /// For a lock that can be converted: whether this section writes after all, once that is drawn.
+    /// Set if upgrades are enabled. The inner value is whether this section upgrades, once chosen.
     upgrades: Option<Option<bool>>,
     /// How a writer becomes a reader, if the workload downgrades and the lock can.
     downgrade: Option<Downgrade>,
-    /// The sections that wait for it, in an open workload.
+    /// The queued sections of an open-loop workload.
     backlog: Option<Box<Backlog>>,
     /// The pending jobs, if they are scheduled by [`Scheduler::TaskQueue`].
     queue: Option<Box<TaskQueue>>,
@@ -299,7 +299,7 @@ impl Application {
         }
     }
 
-    /// Waits for the next section, or begins it if it is there.
+    /// Waits for the next section, or starts it if one is already queued.
     fn rest(&mut self, out: &mut AppOutput) {
         match self.backlog {
             None => out.effects.arm(AppTimer::Begin, Clock::Monotonic, self.workload.think),
@@ -327,7 +327,7 @@ impl Application {
         self.workload.locks_at_once.clamp(1, self.workload.locks) as usize
     }
 
-    /// Skips a lock that was refused, if any other lock will do.
+    /// Abandons a denied request if `skips_locked` is set and no lock is held.
     fn skip_locked(&mut self, out: &mut AppOutput) {
         if self.workload.skips_locked && self.held.is_empty() {
             for lock in std::mem::take(&mut self.wanted) {
@@ -336,7 +336,7 @@ impl Application {
         }
     }
 
-    /// Decides whether to write and which locks to take, one draw for each where there is a choice.
+    /// Chooses the mode and the locks of the section, requesting one random value per choice.
     fn want(&mut self, out: &mut AppOutput) {
         if self.workload.reads > 0 && self.reads.is_none() {
             out.effects.draw(self.workload.draws_of_reads().0);
@@ -380,7 +380,7 @@ impl Application {
         self.want(out);
     }
 
-    /// Asks for the next lock, or reads when it has them all.
+    /// Requests the next lock, or starts reading once all locks are held.
     fn acquire(&mut self, out: &mut AppOutput) {
         let missing = self.wanted.iter().find(|lock| !self.holds_in_full(**lock));
         let Some(lock) = missing.copied() else {
@@ -430,12 +430,12 @@ impl Application {
         }
     }
 
-    /// Returns true if this section has read and is to write: with a single lock, which it still has.
+    /// Returns true if this read-only section should upgrade. It must still hold exactly one lock.
     fn writes_after_all(&self) -> bool {
         self.upgrades == Some(Some(true)) && matches!(self.held[..], [Held { believed: true, .. }])
     }
 
-    /// Asks for the lock that it has to read once more, to write.
+    /// Requests write mode on the lock that it holds in read mode.
     fn upgrade(&mut self, out: &mut AppOutput) {
         let Some(lock) = self.held.first().map(|held| held.lock) else { return };
         self.phase = Phase::Upgrading;
@@ -487,14 +487,14 @@ impl Application {
         };
         held.believed = false;
         match self.phase {
-            // The write is already decided on, without another check before it goes out.
+            // After the check, the write is sent without checking again.
             Phase::Committed | Phase::Releasing | Phase::Finished => {}
             // Shutting down takes time, and the work does not check the lock meanwhile.
             Phase::Working if !self.workload.works_on.is_zero() => {
                 out.effects.notify(WorkEvent::ContinuesAfterLoss { lock });
                 out.effects.arm(AppTimer::Heeds, Clock::Monotonic, self.workload.works_on);
             }
-            // A request for another lock may still be open; if it is granted, the lock goes back.
+            // A request for another lock may be pending. If it is granted, that lock is released.
             Phase::Thinking
             | Phase::Acquiring
             | Phase::Reading(_)
@@ -598,7 +598,7 @@ impl Application {
         out.effects.disarm(AppTimer::Repeat);
         out.effects.disarm(AppTimer::Worked);
         if self.phase == Phase::Thinking {
-            // There will be no other try of this section.
+            // Cancel the pending retry of this section.
             out.effects.disarm(AppTimer::Begin);
         }
         if !self.workload.works_on.is_zero() {
@@ -611,7 +611,7 @@ impl Application {
         self.release(out);
     }
 
-    /// Releases the lock that it took last, as often as it took it, then the one before.
+    /// Releases the locks in reverse order of acquisition, each as many times as it was acquired.
     fn release(&mut self, out: &mut AppOutput) {
         while let Some(held) = self.held.last().copied() {
             if held.believed && self.depth > 0 {

@@ -81,7 +81,7 @@ impl Workload {
         self.purpose == Some(Purpose::Payment) || matches!(self.arrivals, Arrivals::Scheduled(_))
     }
 
-    /// Returns the work of one client.
+    /// Returns the workload of one client, with its overrides.
     pub(super) fn of(self: Arc<Self>, client: ClientId) -> Arc<Self> {
         self.own.get(&client).cloned().unwrap_or(self)
     }
@@ -92,14 +92,14 @@ impl Workload {
         draws_of(self.reads)
     }
 
-    /// Returns the same for whether a reader upgrades to a writer.
+    /// Like `draws_of_reads`, for the decision to upgrade to write mode.
     pub(super) fn draws_of_upgrades(&self) -> (u32, u32) {
         draws_of(self.upgrades)
     }
 }
 
-/// Returns as few draws as there can be for a share in percent, for a model tries them all, and how many of them are
-/// in it.
+/// Returns a percentage as a fraction in lowest terms: `(denominator, numerator)`. The denominator
+/// is kept small because the model checker tries every random value below it.
 fn draws_of(percent: u32) -> (u32, u32) {
     let shared = |by: &u32| 100_u32.is_multiple_of(*by) && percent.is_multiple_of(*by);
     let by = (1..=100).rev().find(shared).unwrap_or(1);
@@ -156,7 +156,8 @@ pub enum LockOrder {
     Set,
 }
 
-/// The weight 1. Weights are whole numbers, so that platforms agree: 1/k is `ZIPF_ONE / k`.
+/// The fixed-point value of 1. Weights are integers so that all platforms agree: 1/k is
+/// `ZIPF_ONE / k`.
 const ZIPF_ONE: u32 = 1 << 16;
 
 impl LockDistribution {
@@ -218,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn zipf_prefers_the_first_lock_twice_as_much_as_the_second() {
+    fn zipf_weights_are_inversely_proportional_to_rank() {
         let draws = LockDistribution::Zipf.draws(4);
         let mut counts = [0_u32; 4];
         for draw in 0..draws {
@@ -226,7 +227,7 @@ mod tests {
         }
         assert_eq!(counts, [ZIPF_ONE, ZIPF_ONE / 2, ZIPF_ONE / 3, ZIPF_ONE / 4]);
     }
-    /// Groups of ranks are a shorter way to the same lock.
+    /// Grouping ranks of equal weight is an optimisation, and must not change which lock is picked.
     #[test]
     fn zipf_sampling_matches_a_linear_scan() {
         let one_by_one = |locks: u32, mut draw: u32| {

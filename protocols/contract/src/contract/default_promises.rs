@@ -7,7 +7,7 @@ use std::time::Duration;
 /// The time that is allowed for elections and retries, besides the lock's known timeouts.
 const GRACE: Duration = Duration::from_secs(30);
 
-/// The pace of a lock that states none. Its recovery is endless until its lease is known.
+/// The pace of a lock that declares none. Recovery time is unbounded until the lease is known.
 const ASSUMED_PACE: Pace = Pace {
     recovery: Duration::MAX,
     messages: 12,
@@ -74,7 +74,7 @@ impl Promise {
     }
 }
 
-/// The conditions under which even a slow and unfair lock passes on, once faults have healed.
+/// The assumptions under which even a slow, unfair lock makes progress after faults have healed.
 const RECOVERY: [Assumption; 12] = [
     ServersGoneAtMost(0),
     StorageComesBack,

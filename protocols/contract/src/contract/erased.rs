@@ -337,7 +337,7 @@ impl Erased {
         usual.downcast_ref().filter(|_| self.own.is_empty())
     }
 
-    /// Returns the protocol as a node has it.
+    /// Returns the protocol with the settings of this node.
     fn at(&self, node: impl Into<NodeId>) -> &dyn AnyProtocol {
         &*self.own.get(&node.into()).unwrap_or(self).usual
     }
@@ -557,7 +557,7 @@ impl Ord for Erased {
 impl Hash for Erased {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.usual.hash_into(state);
-        // Without such nodes it has the hash of the typed protocol.
+        // Without per-node settings, the hash equals the hash of the typed protocol.
         if !self.own.is_empty() {
             self.own.hash(state);
         }

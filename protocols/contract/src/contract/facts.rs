@@ -3,13 +3,13 @@
 /// Identifies a fact: its kind (such as `"leader of term"`) and two numbers.
 pub type FactKey = (&'static str, u64, u64);
 
-/// The numbers of one kind, in the order of their subjects.
+/// The values of one kind, sorted by subject (the two numbers of a key).
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 struct OfKind(Vec<((u64, u64), u64)>);
 
 impl OfKind {
-    /// The place of a subject, or the one where it belongs. Terms, indexes and transactions grow, so most
-    /// questions are about the last few.
+    /// Returns the index of a subject, or its insertion point. Terms, log indexes and transaction
+    /// ids increase, so most lookups are for one of the last few entries.
     fn place(&self, subject: (u64, u64)) -> Result<usize, usize> {
         for (place, (known, _)) in self.0.iter().enumerate().rev().take(6) {
             if *known <= subject {
@@ -39,17 +39,17 @@ impl OfKind {
     }
 }
 
-/// Numbers by their subjects, and first by kind. Kinds are few, and this is asked several times in
-/// every step of a server.
+/// Values indexed by kind and then by subject. There are few kinds, and every server step makes
+/// several lookups.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 struct Numbers {
-    /// In the order of their names. A kind without numbers has no entry.
+    /// Sorted by name. A kind without values has no entry.
     kinds: Vec<(&'static str, OfKind)>,
 }
 
 impl Numbers {
-    /// The place of a kind, or the one where it belongs. A name is mostly the very same string, and
-    /// then it is found without a look at its letters.
+    /// Returns the index of a kind, or its insertion point. Callers usually pass the same static
+    /// string, so pointers are compared before contents.
     fn place(&self, kind: &str) -> Result<usize, usize> {
         let same = self.kinds.iter().position(|(known, _)| std::ptr::eq(*known, kind));
         same.map_or_else(|| self.kinds.binary_search_by(|(known, _)| (*known).cmp(kind)), Ok)
@@ -67,7 +67,7 @@ impl Numbers {
         &mut self.kinds[place].1
     }
 
-    /// Keeps the numbers of a kind that `change` leaves.
+    /// Applies `change` to the values of a kind, and removes the kind if none remain.
     fn reduce(&mut self, kind: &str, change: impl FnOnce(&mut OfKind)) {
         if let Ok(place) = self.place(kind) {
             change(&mut self.kinds[place].1);
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn a_forgotten_fact_can_be_stated_again() {
+    fn forgotten_facts_and_marks_leave_no_state() {
         let mut facts = Facts::default();
         facts.state(("entry", 1, 0), 7);
         facts.state(("entry", 2, 0), 8);

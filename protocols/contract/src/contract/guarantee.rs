@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 pub enum Guarantee {
     /// The servers never record two conflicting clients as simultaneous owners of a lock.
     GrantExclusion,
-    /// Two running clients that conflict never believe at the same instant that they hold
-    /// the same lock.
+    /// Two clients that conflict never act as holders of the same lock at the same instant. Paused
+    /// clients count, and crashed ones do not.
     MutualExclusion,
     /// Every grant's token is unique, and larger than that of every grant that returned
     /// before its acquire began.

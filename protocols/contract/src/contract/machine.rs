@@ -9,7 +9,7 @@ pub struct Machine<N: Node> {
     node: Option<N>,
     incarnation: Incarnation,
     durable: N::Disk,
-    /// The writes that are not synced yet, which a power failure takes away.
+    /// Unsynced writes, which are lost in a power failure.
     unsynced: Vec<DiskChange<N>>,
 }
 

@@ -111,7 +111,7 @@ impl Sharing {
     }
 }
 
-/// A plain lock adds nothing to a hash: it has the same states whether other locks are shared or not.
+/// A plain lock adds nothing to the hash, so support for sharing does not change its state hashes.
 impl Hash for Sharing {
     fn hash<H: Hasher>(&self, state: &mut H) {
         match self {
@@ -126,7 +126,7 @@ impl Hash for Sharing {
 mod tests {
     use super::*;
 
-    /// The table of the lock manager, cell by cell.
+    /// The compatibility table of the VMS lock manager.
     const TABLE: [[u8; 6]; 6] = [
         // NL CR CW PR PW EX
         [1, 1, 1, 1, 1, 1],

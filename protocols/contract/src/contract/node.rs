@@ -189,7 +189,8 @@ impl Hash for LockSet {
     }
 }
 
-/// Another mode than the exclusive one follows the locks: the number 0, which no lock has, and its own.
+/// A non-exclusive mode is encoded after the locks as two extra ids: 0, which no lock has, and the
+/// number of the mode.
 impl From<LockSet> for Vec<LockId> {
     fn from(LockSet(mut locks, mode): LockSet) -> Self {
         if mode != Mode::Exclusive {

@@ -1,8 +1,8 @@
 //! Nodes whose state cannot be cloned, compared or hashed, such as those of a consensus library.
 //!
-//! A node is deterministic, so its disk at the start and its inputs since identify its state. Copies
-//! share one state. The copy that steps first takes it, and the others rebuild it from the inputs
-//! when they need it.
+//! A node is deterministic, so its initial disk and its inputs identify its state. Copies share one
+//! state. The copy that steps first takes it, and the others rebuild it from the inputs when they
+//! need it.
 
 use super::effects::Effects;
 use super::node::{Disk, InputOf, Node};
@@ -39,7 +39,7 @@ pub struct Opaque<S: OpaqueState> {
     state: Arc<Mutex<Option<Box<S>>>>,
 }
 
-/// An input, and those before it.
+/// A linked list of inputs, newest first.
 struct Recorded<S: OpaqueState> {
     input: InputOf<Opaque<S>>,
     earlier: Option<Arc<Self>>,
@@ -102,7 +102,7 @@ impl<S: OpaqueState> Node for Opaque<S> {
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
         if Arc::strong_count(&self.state) > 1 {
-            // Without a history, the other copy could not get its state back.
+            // Without a history, the other copy could not rebuild its state.
             assert!(RECORDS_INPUTS.get(), "{COPIED}");
             let taken = self.lock().take();
             self.state = Arc::new(Mutex::new(taken));

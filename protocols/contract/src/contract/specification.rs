@@ -1,8 +1,8 @@
 //! Specifications: the rules that every step of a server must follow.
 //!
-//! The harm of a bug can lie beyond a model's bounds even though its first wrong step does not. The
-//! model checker therefore checks each step against the rules of the algorithm, and reports one that
-//! breaks a rule as a violation of `agreement`.
+//! A bug's first incorrect step can be within a model's bounds even if the resulting violation is
+//! not. The model checker therefore checks each step against the rules of the algorithm, and
+//! reports a step that breaks a rule as a violation of `agreement`.
 //!
 //! The rules are the named assertions of a lock's `spec.smt2`. z3 proves from that file that tokens
 //! increase, and [`Formulas`] evaluates the same file on the real steps.
@@ -20,7 +20,7 @@ pub use step::{Part, Step};
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Specification {
-    /// The rules apply, but the lock has no tokens, or other tokens than the proof is about.
+    /// The rules apply, but the lock has no tokens, or the proof does not cover its tokens.
     Checked,
     /// It is proved that the rules make tokens increase.
     Proved,

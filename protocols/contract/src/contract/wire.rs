@@ -93,7 +93,8 @@ impl<T, C> Ord for Wire<T, C> {
 
 impl<T, C> Hash for Wire<T, C> {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        // A search tells kinds of messages apart by their enum variants. The size stands in for one.
+        // The search distinguishes kinds of messages by their enum variants. An encoded value has
+        // no variant, so the logarithm of its size is used instead.
         state.write_isize(self.0.len().max(1).ilog2() as isize);
         self.0.hash(state);
     }

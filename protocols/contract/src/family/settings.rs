@@ -130,7 +130,8 @@ pub fn settings<T: Configurable>(usual: &T) -> Vec<Setting> {
     settings_in(&schemars::schema_for!(T).to_value(), &fields(usual), without_bounds::<T>)
 }
 
-/// Returns the settings that a schema describes; `without_bounds` words the complaint about a key that has none.
+/// Returns the settings that a schema describes. `without_bounds` formats the panic message for a
+/// key without bounds.
 fn settings_in(
     schema: &Value,
     defaults: &Map<String, Value>,
@@ -169,7 +170,7 @@ pub fn configured<T: Configurable>(
     configured_with(usual, &settings(usual), values)
 }
 
-/// As [`configured`], for a caller that knows the settings.
+/// Like [`configured`], but takes the setting definitions.
 pub(super) fn configured_with<T: Configurable>(
     usual: &T,
     known: &[Setting],
@@ -179,7 +180,7 @@ pub(super) fn configured_with<T: Configurable>(
     serde_json::from_value(all).map_err(|error| (String::new(), error.to_string()))
 }
 
-/// Returns the fields of a lock with these values in them, each held against its setting.
+/// Validates each value against its setting, and returns the lock's fields with the values applied.
 fn overwritten(
     mut all: Map<String, Value>,
     known: &[Setting],
@@ -226,7 +227,7 @@ fn values(property: &Value) -> Option<Values> {
     words(property).map(Values::Word)
 }
 
-/// Returns the words of an enumeration.
+/// Returns the variant names of an enum.
 fn words(property: &Value) -> Option<Vec<String>> {
     let text = |value: &Value| value.as_str().map(str::to_owned);
     if let Some(Value::Array(all)) = property.get("enum") {
@@ -246,7 +247,7 @@ fn words(property: &Value) -> Option<Vec<String>> {
     Some(words)
 }
 
-/// Returns a schema, or the one that it refers to.
+/// Resolves a property's `$ref`, if it has one.
 fn resolved<'a>(schema: &'a Value, property: &'a Value) -> &'a Value {
     let reference = property.get("$ref").and_then(Value::as_str);
     let found = reference.and_then(|reference| schema.pointer(reference.strip_prefix('#')?));

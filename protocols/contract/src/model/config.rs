@@ -9,8 +9,8 @@ use crate::system::{SystemConfig, TimerOf};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The guarantees that are checked by default: those of the servers, the holders, the data and the
-/// tokens.
+/// The guarantees that are checked by default. They cover the servers, the holders, the data and
+/// the tokens.
 pub const VIEWS: [Guarantee; 5] = [
     Guarantee::GrantExclusion,
     Guarantee::MutualExclusion,
@@ -22,7 +22,7 @@ pub const VIEWS: [Guarantee; 5] = [
 /// The guarantees that do not apply to a lock without tokens.
 pub const ABOUT_TOKENS: [Guarantee; 2] = [Guarantee::TokenOrder, Guarantee::FencedWrites];
 
-/// The guarantees that the storage decides.
+/// The guarantees that are checked at the storage.
 const ABOUT_DATA: [Guarantee; 2] = [Guarantee::FencedWrites, Guarantee::NoLostUpdate];
 
 /// The guarantees that a lock violates if its tokens can repeat.

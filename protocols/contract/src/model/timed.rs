@@ -79,8 +79,8 @@ impl<P: Protocol> TimedConfig<P> {
         untimed = untimed.with_alike_nodes(1);
         untimed.watch = vec![Guarantee::MutualExclusion];
         untimed.breaks = Vec::new();
-        // Several servers answer at once, and in every order: one request at a time is enough to
-        // look at.
+        // Responses from several servers can arrive in any order, so limit the search to about one
+        // request at a time.
         let servers = untimed.setting.protocol.servers() as u8;
         let in_flight = if servers > 1 { servers + 1 } else { 12 };
         untimed.bounds = Bounds { in_flight, ..untimed.bounds };

@@ -1,4 +1,4 @@
-//! The answers of the storage, its writes before them, and that nothing is executed twice.
+//! Tests of the storage's replies, durability and at-most-once execution.
 
 use super::*;
 use crate::contract::{Effect, Event};
@@ -25,7 +25,7 @@ fn request(client: u32, number: u64, token: u64, operation: StorageOperation) ->
 const READ: StorageOperation = StorageOperation::Read;
 const WRITE: StorageOperation = StorageOperation::Write { based_on: Version(0) };
 
-/// Returns the answer among these effects, if there is one.
+/// Returns the reply among these effects, if there is one.
 fn reply(done: &[Done]) -> Option<StorageReply> {
     done.iter().find_map(|effect| match effect {
         Effect::Send { body: StorageMessage::Reply { reply, .. }, .. } => Some(*reply),

@@ -77,7 +77,7 @@ pub trait AnySystem: ServerView {
     /// See [`System::operated`].
     fn operated(&mut self, node: NodeId, act: OperatorAct) -> Vec<(NodeId, MessageHandle)>;
 
-    /// Returns a message, to be shown.
+    /// Returns a message for debug output.
     fn message(&self, message: &MessageHandle) -> &dyn Debug;
 
     /// See [`Protocol::is_renewal`].
@@ -112,7 +112,7 @@ pub trait AnySystem: ServerView {
     /// Drops a write that will never be made.
     fn discard_change(&mut self, change: ChangeHandle);
 
-    /// Returns a timer, to be shown.
+    /// Returns a timer for debug output.
     fn timer(&self, slot: usize, timer: TimerHandle) -> &dyn Debug;
 
     /// Compares two timers of a node by their values.
@@ -130,7 +130,7 @@ pub trait AnySystem: ServerView {
     /// Feeds the state of a running server to a hasher.
     fn hash_server(&self, _: ServerId, _: &mut dyn Hasher) {}
 
-    /// Returns the number of messages and writes that it keeps.
+    /// Returns the number of stored messages and writes.
     fn kept(&self) -> usize;
 
     /// See [`Protocol::promises`].
@@ -186,14 +186,14 @@ impl<P: Protocol> SystemBuilder for P {
     }
 }
 
-/// A system with the values that handles stand for.
+/// A system, with the values that its handles refer to.
 struct TypedSystem<P: Protocol> {
     config: SystemConfig<P>,
     system: System<P>,
     buffers: Buffers<P>,
     messages: Slab<PacketOf<P>>,
     changes: Slab<ChangeOf<P>>,
-    /// By slots.
+    /// The timers of each node, indexed by slot.
     timers: Vec<TimerTable<TimerOf<P>>>,
 }
 
@@ -202,7 +202,7 @@ fn keep<M>(messages: &mut Slab<Packet<M>>, message: Packet<M>) -> MessageHandle 
     MessageHandle { of_lock: matches!(message, Packet::Lock(_)), index: messages.insert(message) }
 }
 
-/// Keeps the values in the effects of one node, and passes the effects on with handles.
+/// Stores the values in one node's effects, and queues the effects with handles in their place.
 struct HandleSink<'a, P: Protocol> {
     messages: &'a mut Slab<PacketOf<P>>,
     changes: &'a mut Slab<ChangeOf<P>>,

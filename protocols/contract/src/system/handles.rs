@@ -33,11 +33,11 @@ impl TimerHandle {
 #[derive(PartialEq, Eq, Debug)]
 pub struct ChangeHandle(pub(super) u32);
 
-/// Values at numbered places, which are used again.
+/// Stores values by index, and reuses the indices of removed values.
 pub(super) struct Slab<T> {
-    /// Each value, or else the next place that is free.
+    /// Each entry is a value, or the index of the next free entry.
     places: Vec<Result<T, u32>>,
-    /// The first place that is free; the one behind the last if none is.
+    /// The index of the first free entry, or the length of `places` if none is free.
     free: u32,
 }
 
@@ -85,7 +85,7 @@ fn gone() -> ! {
     panic!("a handle refers to no value")
 }
 
-/// The timers that one node has named, each once.
+/// The interned timers of one node.
 pub(super) struct TimerTable<T> {
     timers: Slab<T>,
     by_hash: HashIndex,
@@ -115,14 +115,14 @@ impl<T: Eq + Hash> TimerTable<T> {
     }
 }
 
-/// A hasher for the few small numbers of a timer, with one multiplication for each, as in rustc's FxHash. Nearly every
-/// step names a timer.
+/// A fast hasher for timers, which nearly every step looks up. A timer consists of a few small
+/// numbers, and each costs one multiplication, as in rustc's FxHash.
 struct TimerHasher(u64);
 
 impl Hasher for TimerHasher {
     #[inline]
     fn finish(&self) -> u64 {
-        // The high bits are mixed best, and a table looks at the low ones first.
+        // The high bits are the best mixed, but the table selects a bucket by the low bits.
         self.0.rotate_left(26)
     }
 
@@ -142,7 +142,7 @@ impl Hasher for TimerHasher {
 struct HashIndex(HashTable<(u64, TimerHandle)>);
 
 impl HashIndex {
-    /// Has room for the timers of a section or two.
+    /// Creates an index with capacity for the timers of one or two critical sections.
     fn new() -> Self {
         Self(HashTable::with_capacity(14))
     }

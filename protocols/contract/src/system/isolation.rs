@@ -7,10 +7,10 @@ use crate::id::LockId;
 use std::collections::VecDeque;
 use std::time::Duration;
 
-/// The number of steps after which the question is left open.
+/// The number of steps after which the check stops without a result.
 const MAX_STEPS: usize = 2_000;
 
-/// A period in which a client is cut off, by its own clocks.
+/// A period during which a client is partitioned, measured on its own clocks.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Isolation {

@@ -29,8 +29,8 @@ pub enum ClientTimer<T> {
 pub struct ClientProcess<P: Protocol> {
     client: P::Client,
     application: Application,
-    /// The askers of what is still to be answered, in the order of the questions, which is that of
-    /// the answers.
+    /// The requester of each pending clock reading or random value. Results arrive in request
+    /// order.
     questions: VecDeque<Asker>,
 }
 
@@ -75,7 +75,7 @@ impl<P: Protocol> ClientProcess<P> {
         &self.client
     }
 
-    /// Takes one step, with buffers of the caller's.
+    /// Takes one step, using the caller's buffers.
     pub(super) fn step_with(
         &mut self,
         input: InputOf<Self>,
@@ -177,7 +177,8 @@ impl<P: Protocol> ClientProcess<P> {
     }
 }
 
-/// A receiver of the effects of a client's process. It is handed those of each part as they are, to lift them once.
+/// A sink for the effects of a client process. It receives the client's and the application's
+/// effects in their original types, so that each is converted only once.
 pub(super) trait ProcessSink<P: Protocol> {
     /// Takes all effects out of the client's list.
     fn take_of_client(&mut self, effects: &mut Effects<P::Client>);
@@ -186,7 +187,7 @@ pub(super) trait ProcessSink<P: Protocol> {
     fn take_of_application(&mut self, output: &mut AppOutput);
 }
 
-/// The effects of the process as a node by itself.
+/// A sink that collects the effects of a process that runs as a standalone node.
 struct OfProcess<'a, P: Protocol>(&'a mut Effects<ClientProcess<P>>);
 
 impl<P: Protocol> ProcessSink<P> for OfProcess<'_, P> {

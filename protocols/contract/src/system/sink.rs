@@ -7,8 +7,9 @@ use crate::contract::{EffectList, Effects, Protocol};
 
 /// A receiver of the effects of a step.
 pub(super) trait EffectSink<P: Protocol> {
-    /// Takes all effects out of a node's list. The functions lift their parts to those of the system: a receiver that
-    /// keeps the parts need not put a [`SystemEffect`] together first.
+    /// Drains a node's effects. The functions convert messages, timers and disk changes to the
+    /// system's types, so a sink that stores these separately need not build a [`SystemEffect`]
+    /// first.
     fn take<M, T, C>(
         &mut self,
         effects: &mut EffectList<M, T, C>,
@@ -18,7 +19,7 @@ pub(super) trait EffectSink<P: Protocol> {
     );
 }
 
-/// A collection of the effects of a system, as a receiver.
+/// A sink that appends system effects to a collection.
 pub(super) struct Lifted<'a, E>(pub(super) &'a mut E);
 
 impl<P: Protocol, E: Extend<SystemEffect<P>>> EffectSink<P> for Lifted<'_, E> {
@@ -33,7 +34,7 @@ impl<P: Protocol, E: Extend<SystemEffect<P>>> EffectSink<P> for Lifted<'_, E> {
     }
 }
 
-/// A receiver, as the process of a client sees it.
+/// Adapts an `EffectSink` for use by a client process.
 pub(super) struct OfClient<'a, S>(pub(super) &'a mut S);
 
 impl<P: Protocol, S: EffectSink<P>> ProcessSink<P> for OfClient<'_, S> {

@@ -26,7 +26,7 @@ pub struct Cancel {
     pub lasting: FaultDuration,
 }
 
-/// Low enough that later await points are reached too.
+/// The default is low enough that calls also reach their later await points.
 fn default_percent() -> u32 {
     30
 }
@@ -101,7 +101,8 @@ impl FaultKind for Cancel {
         Self { target: target.into(), call, percent: from.one_of(&[10, 30, 100]), lasting }
     }
 
-    /// Calls are brief, so a short fault at one client rarely meets one.
+    /// Usually targets all clients until the heal. Calls are brief, so a short fault on one client
+    /// rarely overlaps one.
     fn draw_typical(from: &mut Sampler<'_>) -> Option<(StrikeTime, Self)> {
         from.chance.percent(70).then(|| {
             let when = StrikeTime::At(from.millis(0, from.heal_at / 2));

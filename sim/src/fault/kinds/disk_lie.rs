@@ -44,7 +44,7 @@ impl FaultKind for DiskLie {
 
     /// Never targets the storage, because losing its data would reveal nothing about the lock.
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, _: bool) -> Self {
-        // Peers keep on their own disks what servers would.
+        // In a lock without servers, the peers' disks hold the persistent state.
         let target = if from.servers == 0 { from.client() } else { from.server() };
         Self { target: target.into(), lasting }
     }

@@ -1,9 +1,9 @@
-//! The duties of a host, numbered as in the contract, each seen in a run.
+//! Tests of a host's obligations, numbered as in the contract.
 //!
-//! The protocol under test is a probe: its server does what a script says and tells client 1,
-//! word for word, what happens to it. The words are read back from the trace. Every host runs the
-//! same tests: what differs is who plays the run. Faults wait for events of the probe's own, so
-//! that they fall between the same two effects on every host.
+//! The protocol under test is a probe. Its server follows a script and reports what happens to it
+//! in text messages to client 1, which the tests read from the trace. Every host runs the same
+//! tests. Faults are triggered by the probe's own events, so they occur between the same two
+//! effects on every host.
 
 use locklab_protocols::contract::{Milestone, Trigger};
 use locklab_protocols::prelude::*;
@@ -16,21 +16,21 @@ use locklab_sim::outcome::{RunOutcome, TraceEvent};
 use locklab_sim::{AfterPause, Plan};
 use serde::{Deserialize, Serialize};
 
-/// A function that plays a run of the probe.
+/// A function that runs the probe on some host.
 pub(crate) type Host<'a> = &'a dyn Fn(Script, Plan) -> RunOutcome;
 
 /// The actions of the probe's server.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum Script {
-    /// Writes 1, says so, syncs, says so, writes 2, says so.
+    /// Writes 1, syncs and writes 2, and sends a message after each action.
     WriteSyncWrite,
-    /// Arms a timer each for 1.5 and 1 s and lets the client send a word that arrives at once.
+    /// Arms timers for 1.5 s and 1 s. The client's message arrives before either fires.
     TwoTimersAndAWord,
     /// Arms one timer for 0.5 s and then again for 1 s.
     ArmTwice,
-    /// Asks for its clock, then for a number, and sends itself nothing in between.
+    /// Requests a clock reading and then a random number in the same step.
     AskTwice,
-    /// Writes 1 when the client sends a word, and says so.
+    /// Writes 1 when the client's message arrives, and then replies.
     KeepTheWord,
 }
 
@@ -132,7 +132,7 @@ impl Server {
     }
 }
 
-/// Pokes the server when it starts.
+/// A client that sends one message to the server at startup.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Client;
 
@@ -176,7 +176,7 @@ impl Protocol for Probe {
     }
 }
 
-/// The run in which each duty is looked at, with these faults.
+/// Returns the plan that all these tests use, with these faults.
 pub(crate) fn plan(faults: Vec<Fault>) -> Plan {
     Plan {
         clients: 1,
@@ -189,7 +189,7 @@ pub(crate) fn plan(faults: Vec<Fault>) -> Plan {
     }
 }
 
-/// Right after the server's milestone.
+/// Returns an injection time immediately after the first occurrence of this event.
 fn when(event: Trigger) -> StrikeTime {
     StrikeTime::Event { event, nth: 1, at: Targets::default(), after: Duration::ZERO }
 }
@@ -203,7 +203,7 @@ fn crash(event: Trigger, disk: DiskLoss) -> Fault {
     }
 }
 
-/// The words that the server said, in order.
+/// Returns the text of the server's messages, in order.
 fn words(outcome: &RunOutcome) -> Vec<String> {
     let said = outcome.trace.iter().filter_map(|traced| match &traced.what {
         TraceEvent::Sent { from: NodeId::Server(_), message, .. } => {
@@ -214,7 +214,7 @@ fn words(outcome: &RunOutcome) -> Vec<String> {
     said.collect()
 }
 
-/// The same, without the answer to the client, which may come at any time.
+/// Like `words`, but omits the reply to the client, which may be sent at any time.
 fn words_of_its_own(outcome: &RunOutcome) -> Vec<String> {
     words(outcome).into_iter().filter(|word| word != "a word").collect()
 }
@@ -266,7 +266,8 @@ pub(crate) fn duty_1_a_disk_that_stalls_keeps_back_what_follows_a_write(play: Ho
     assert!(outcome.bites[0].count > 0, "the write was kept back");
 }
 
-/// The words of a server that stood still while two timers fell due and a message came.
+/// Returns the messages of a server that is paused while two timers become due and a message
+/// arrives.
 pub(crate) fn after_a_pause(play: Host<'_>, after_pause: AfterPause) -> Vec<String> {
     let target = Target::Server(ServerId(1));
     let lasting = FaultDuration::For(2000 * MILLISECOND);
@@ -292,7 +293,7 @@ pub(crate) fn duty_2_without_a_pause_a_message_comes_when_it_comes(play: Host<'_
     assert_eq!(words(&calm), ["life 1 with []", "a word", "Early", "Late"]);
 }
 
-/// The last word of the server if it crashes once everything is on its disk.
+/// Returns the server's last message in a run in which it crashes after both writes.
 fn last_word(play: Host<'_>, disk: DiskLoss) -> Option<String> {
     let outcome = play(Script::WriteSyncWrite, plan(vec![crash(Trigger::Prepared, disk)]));
     words_of_its_own(&outcome).pop()
@@ -327,11 +328,10 @@ pub(crate) fn duty_6_answers_are_the_next_inputs_in_order(play: Host<'_>) {
     assert_eq!(words(&outcome), ["life 1 with []", "asked", "clock", "drawn", "a word"]);
 }
 
-/// A duty, seen on a host.
+/// A test of one obligation on a host.
 pub(crate) type Duty = fn(Host<'_>);
 
-/// All of them, with their names.
-/// Duties by their names.
+/// Builds an array that pairs each test with its name.
 macro_rules! duties {
     ($($duty:ident),* $(,)?) => {
         [$((stringify!($duty), $duty as Duty)),*]

@@ -1,37 +1,37 @@
-//! A host of a lock's servers and two clients without any chance: messages arrive in the order in
-//! which they were sent, and when none is on its way, the next timer fires. It can crash a server
-//! right before any one effect of the run.
+//! A host for a lock's servers and two clients that uses no randomness. Messages arrive in the
+//! order in which they were sent, and the next timer fires when none is in flight. The host can
+//! crash a server immediately before any one effect.
 
 use locklab_protocols::contract::{Effect, Event, Machine, Span, TimerExpiry};
 use locklab_protocols::prelude::*;
 use std::collections::VecDeque;
 
-/// A crash of the server that is about to have this effect of the run.
+/// A crash of a server immediately before it applies a given effect.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct CrashAt {
     /// The number of the effect, counted over all servers.
     pub(super) effect: usize,
     /// Set if writes that are not synced are lost.
     pub(super) power_failure: bool,
-    /// The time until the server comes back; `None` for never.
+    /// The time until the server restarts; `None` if it never does.
     pub(super) back_after: Option<Duration>,
 }
 
-/// A lock with the times that its clients and timers take on this host.
+/// A lock, with the timing of its clients and timers on this host.
 pub(super) trait Hosted: Protocol {
-    /// The time for which a client keeps its locks.
+    /// How long a client holds its locks.
     const HOLD: Duration;
-    /// The time from a refusal until the client asks again.
+    /// The delay before a client retries a denied acquire.
     const AFTER_REFUSAL: Duration;
-    /// The time from a release until the client asks again; `None` for a client that asks once.
+    /// The delay between a release and the next acquire; `None` if a client acquires only once.
     const AGAIN: Option<Duration>;
 
-    /// Returns the time after which a server's timer fires, instead of chance.
+    /// Returns a fixed duration for a server's timer, in place of a random one.
     fn server_timer(_: ServerId, _: &TimerOf<Self::Server>, span: Span) -> Duration {
         span.shortest
     }
 
-    /// Returns the time after which a client's timer fires, instead of chance.
+    /// Returns a fixed duration for a client's timer, in place of a random one.
     fn client_timer(_: ClientId, span: Span) -> Duration {
         span.shortest
     }
@@ -43,9 +43,9 @@ type TimerOf<N> = <N as Node>::Timer;
 enum Timer<S, C> {
     Server(ServerId, S),
     Client(ClientId, C),
-    /// The application asks.
+    /// The application requests its locks.
     Ask(ClientId),
-    /// The application gives its locks back.
+    /// The application releases its locks.
     GiveBack(ClientId),
     Restart(ServerId),
 }
@@ -103,7 +103,7 @@ impl<P: Hosted> Host<P> {
         host
     }
 
-    /// Runs until this moment; all messages that are on their way then are delivered.
+    /// Runs until `end`, and delivers all messages that are in flight by then.
     pub(super) fn run_until(&mut self, end: Duration) {
         loop {
             while let Some((from, to, body)) = self.letters.pop_front() {

@@ -8,19 +8,18 @@ use crate::id::LockId;
 use crate::time::nanos;
 use std::time::Duration;
 
-/// The sections that wait for their client, and the next one to come.
+/// The client's queued sections, and the time of the next arrival.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub(super) struct Backlog {
     /// The number of sections that have arrived and not begun.
     waiting: u32,
     /// The number of sections that have arrived in this incarnation of the client.
     arrived: u32,
-    /// The reading of the client's clock at which the next one arrives; `None` before the first is
-    /// planned.
+    /// The next arrival time on the client's clock; `None` until the first arrival is scheduled.
     next: Option<Reading>,
-    /// Set while the draw for the next interval has no answer.
+    /// True while it waits for the random value that determines the next interval.
     draws: bool,
-    /// The number of the scheduled job that it wants to run, or runs.
+    /// The number of the scheduled job that it is running or acquiring the lock for.
     pub(super) job: Option<u64>,
 }
 
@@ -30,7 +29,7 @@ pub(super) fn lock_of_job(number: u64, jobs: u64) -> LockId {
 }
 
 impl Application {
-    /// Begins to plan arrivals, in an open workload.
+    /// Starts scheduling arrivals, if the workload is open-loop.
     pub(super) fn open(&mut self, out: &mut AppOutput) {
         self.backlog = match self.workload.arrivals {
             Arrivals::Closed => None,
@@ -43,7 +42,7 @@ impl Application {
         }
     }
 
-    /// Returns the clock by which sections arrive.
+    /// Returns the clock on which arrivals are scheduled.
     pub(super) fn clock_of_arrivals(&self) -> Clock {
         match self.workload.arrivals {
             Arrivals::Scheduled(_) => Clock::Wall,
@@ -92,7 +91,7 @@ impl Application {
         self.backlog.as_ref().is_some_and(|backlog| backlog.draws)
     }
 
-    /// Takes the draw for an interval.
+    /// Schedules the next arrival from a random value.
     pub(super) fn interval_drawn(&mut self, draw: u32, out: &mut AppOutput) {
         if let Some(backlog) = &mut self.backlog {
             backlog.draws = false;

@@ -1,4 +1,4 @@
-//! A single application: each answer in each phase of its section.
+//! Tests of how one application handles each input in each phase of a critical section.
 
 mod arrivals;
 
@@ -12,7 +12,7 @@ const WORKED: AppInput = Input::Fired(AppTimer::Worked);
 const WRITE: AppInput = Input::Fired(AppTimer::Write);
 const REPEAT: AppInput = Input::Fired(AppTimer::Repeat);
 
-/// Returns the output of a step in words, one or two for each effect.
+/// Formats the output of a step as text, with a short phrase for each effect.
 fn words(out: AppOutput) -> String {
     let mut words = Vec::new();
     for effect in out.effects.as_slice() {
@@ -226,7 +226,7 @@ fn at_work_in(workload: Workload) -> Harness {
 }
 
 #[test]
-fn a_lost_lock_ends_the_section_unless_its_check_has_passed() {
+fn a_lost_lock_ends_the_section_except_between_check_and_write() {
     let ends = "Repeat is stopped, Worked is stopped";
     let mut reading = Harness::new(one_section(), false);
     reading.step(BEGIN);
@@ -366,7 +366,7 @@ fn several_locks_are_acquired_one_by_one_and_released_in_reverse() {
     assert_eq!(harness.released(3), "");
 }
 
-/// The lock that it holds is lost while it waits for the next: a grant after that is released.
+/// The first lock is lost while the second is pending, so the late grant of the second is released.
 #[test]
 fn an_application_that_loses_a_lock_while_it_waits_for_the_next_stops() {
     let workload = Workload { locks: 2, locks_at_once: 2, ..Workload::default() };
@@ -395,7 +395,7 @@ fn an_application_that_loses_a_lock_while_it_waits_for_the_next_stops() {
     assert_eq!(harness.granted(3, 7), "frees 3, RELEASE 3", "the third it wants no more");
 }
 
-/// No timer of a section outlives it: the next one would be begun by it before it has arrived.
+/// A leftover timer would start the next section before that section has arrived.
 #[test]
 fn a_section_that_ends_during_a_backoff_leaves_no_timer() {
     let workload = Workload { locks: 2, locks_at_once: 2, ..Workload::default() };
@@ -428,7 +428,7 @@ fn a_set_is_one_request_if_the_protocol_supports_sets() {
 }
 
 #[test]
-fn no_more_locks_are_taken_than_there_are() {
+fn locks_at_once_is_capped_at_the_number_of_locks() {
     let mut harness =
         Harness::new(Workload { locks: 2, locks_at_once: 7, ..Workload::default() }, false);
     harness.step(BEGIN);

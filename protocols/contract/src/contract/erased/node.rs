@@ -115,7 +115,7 @@ where
     }
 }
 
-/// Passes effects on without their types.
+/// Moves the effects to `fx`, erasing their types.
 fn erase<N>(mut typed: Effects<N>, fx: &mut ErasedEffects)
 where
     N: Node<

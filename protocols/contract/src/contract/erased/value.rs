@@ -87,7 +87,8 @@ impl Value {
     ///
     /// # Panics
     ///
-    /// If it is of another type: a host handed the value of one protocol to another.
+    /// Panics if the value has another type, which means that a host passed it to the wrong
+    /// protocol.
     pub(crate) fn typed<T: Clone + 'static>(&self) -> T {
         let value: &dyn Any = &*self.0;
         let wrong = || panic!("{:?} is not a {}", self.0, type_name::<T>());

@@ -8,7 +8,7 @@ struct About {
     name: &'static str,
     /// Its meaning, in one sentence.
     sentence: &'static str,
-    /// Its meaning for a lock that several may have at once: by their modes, or as permits.
+    /// Its meaning for a shared lock, which has modes or permits.
     shared: &'static str,
     /// Its abbreviation in narrow tables.
     letter: char,

@@ -1,7 +1,7 @@
 //! Which cases of the rules real steps have exercised.
 //!
-//! A *case* is an implication whose premise holds, an alternative that no earlier one makes
-//! unnecessary, or a branch of an `ite`. A rule that always holds for lack of a premise checks nothing.
+//! A *case* is an implication whose premise holds, the first true alternative of an `or`, or a
+//! branch of an `ite`. A rule whose premise never holds is vacuously true, and checks nothing.
 
 use std::fmt;
 use std::sync::OnceLock;

@@ -44,7 +44,7 @@ impl<T: Into<Self>> From<Option<T>> for Value {
     }
 }
 
-/// Real states in the terms of a specification: the meaning of its declared sorts and functions.
+/// Interprets the declared sorts and functions of a specification on real states.
 pub trait Abstraction {
     /// Returns the members of a sort that a quantifier must try.
     fn members(&self, sort: &str) -> Vec<u64>;
@@ -136,7 +136,7 @@ impl<'a> Evaluator<'a> {
         Self { formulas, abstraction, stack, frame: 0, constants, exercised: &[] }
     }
 
-    /// Most terms are leaves, which are not worth a call.
+    /// Evaluates a term. Most terms are leaves, so those are handled inline.
     #[inline(always)]
     fn value(&mut self, term: &Term) -> Value {
         match term {
@@ -183,7 +183,8 @@ impl<'a> Evaluator<'a> {
             }
             Term::Case(case, term) => {
                 let value = self.value(term);
-                // Reading first keeps threads from competing for the flags.
+                // Loading before storing avoids contention between threads on flags that are
+                // already set.
                 if !matches!(value, Value::Bool(false) | Value::Unknown)
                     && let Some(flag) = self.exercised.get(*case).filter(|it| !it.load(Relaxed))
                 {
@@ -204,7 +205,7 @@ impl<'a> Evaluator<'a> {
     }
 
     fn defined(&mut self, place: usize, arguments: &[Term]) -> Value {
-        // An argument may bind variables of its own, so none is pushed until all are known.
+        // An argument may bind its own variables, so evaluate all arguments before pushing any.
         let mut values = [Value::Unknown; 4];
         for (value, argument) in values.iter_mut().zip(arguments) {
             *value = self.value(argument);
@@ -218,7 +219,9 @@ impl<'a> Evaluator<'a> {
     }
 }
 
-/// Returns the opposite of `decisive`, unless one of the values is `decisive` or unknown.
+/// Evaluates a three-valued `or` (if `decisive` is true) or `and` (if it is false). Returns
+/// `decisive` if any value equals it, otherwise unknown if any value is unknown, and otherwise its
+/// opposite.
 fn unless(decisive: bool, values: impl Iterator<Item = Value>) -> Value {
     let mut result = Value::Bool(!decisive);
     for value in values {

@@ -22,7 +22,7 @@ impl Expression {
     }
 }
 
-/// Splits a text into S-expressions. A symbol between bars loses them.
+/// Parses text into S-expressions, and strips the bars from quoted symbols.
 fn expressions(mut text: &'static str) -> Vec<Expression> {
     let mut open = vec![Vec::new()];
     while let Some(first) = text.chars().next() {
@@ -100,7 +100,7 @@ pub(super) fn parse(text: &'static str) -> Formulas {
 }
 
 impl Scope {
-    /// Makes a term a case, which this expression describes.
+    /// Registers a term as a coverage case, labelled with the text of `description`.
     fn case(&mut self, term: Term, description: &Expression) -> Term {
         self.cases.push(Case { of: self.current, formula: description.text() });
         Term::Case(self.cases.len() - 1, Box::new(term))

@@ -43,7 +43,7 @@ pub struct Part<'a, N: Node> {
 type EffectOf<N> = Effect<<N as Node>::Message, <N as Node>::Timer, DiskChange<N>>;
 
 impl<'a, N: Node> Step<'a, N> {
-    /// Describes a step.
+    /// Creates a record of a step.
     pub fn new(
         before: &'a N,
         input: &'a InputOf<N>,
@@ -75,8 +75,8 @@ impl<'a, N: Node> Step<'a, N> {
         sent::<N>(self.effects.as_slice())
     }
 
-    /// Returns true if it turns one persistent state into the other, and all of that is on disk
-    /// before it sends a message.
+    /// Returns true if the step changes the persistent state from `before` to `after`, and syncs
+    /// all of it before sending any message.
     pub fn syncs_first(&self, before: &N::Disk, after: &N::Disk) -> bool {
         let effects = self.effects.as_slice();
         let early = effects.split(|effect| matches!(effect, Effect::Send { .. })).next();

@@ -1,10 +1,11 @@
-//! A client and an application that both ask for numbers.
+//! Tests of a client and an application that both request random values.
 
 use super::*;
 use crate::contract::scripted::Idle;
 use crate::prelude::*;
 
-/// A protocol whose client asks for a number when it starts, and reports the number that it gets.
+/// A protocol whose client requests a random value at startup, and reports the value that it
+/// receives.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Draws;
 

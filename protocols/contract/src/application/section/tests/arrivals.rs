@@ -1,4 +1,4 @@
-//! Sections that arrive by themselves: at random, regularly, or as jobs that are due.
+//! Tests of open-loop arrivals: random, periodic and scheduled.
 
 use super::*;
 use crate::application::{Arrivals, Purpose};
@@ -43,8 +43,9 @@ fn sections_arrive_while_the_client_is_busy_or_paused() {
     assert_eq!(harness.step(at(280)), "a section arrived 0ns ago, Arrival is armed for 320");
 }
 
-/// A session ends: the lock is lost, and the call that was to take it once more fails a moment later. That failure is no
-/// answer to the next section, which has arrived meanwhile.
+/// When a session ends, the lock is lost, and the pending reentrant acquire fails shortly
+/// afterwards. That failure must not be taken as the response to the next section, which has
+/// arrived meanwhile.
 #[test]
 fn a_response_to_the_previous_section_does_not_count_for_the_next() {
     let arrivals = Arrivals::Fixed(Duration::from_nanos(40));
@@ -134,7 +135,7 @@ fn several_jobs_take_turns() {
     assert!(harness.step(at(110)).ends_with("ACQUIRE [3]"));
 }
 
-/// The charge falls between the check and the write, so a pause there makes it late.
+/// The customer is charged between the check and the write, so a pause there delays the charge.
 #[test]
 fn a_payment_is_taken_after_the_check() {
     let mut harness =

@@ -1,6 +1,6 @@
 use super::*;
 
-/// The numbers 1 to 3, of which `square` knows only the first two.
+/// A sort with the members 1 to 3, in which `square` is unknown for 3.
 struct Numbers;
 
 impl Abstraction for Numbers {
@@ -47,7 +47,7 @@ fn formulas_have_the_meaning_that_smt_lib_gives_them() {
 }
 
 #[test]
-fn an_unknown_value_matters_only_if_the_known_ones_do_not_decide() {
+fn unknown_propagates_unless_a_known_operand_decides_the_result() {
     assert_eq!(value("(forall ((a Int)) (<= a (square a)))"), Value::Unknown);
     assert_eq!(value("(not (= (square (square 3)) 1))"), Value::Unknown);
     assert_eq!(value("(and (= (square 3) 9) (< 2 1))"), Value::Bool(false));
@@ -66,7 +66,7 @@ fn the_first_false_rule_is_named() {
 }
 
 #[test]
-fn a_case_is_exercised_only_if_it_decides() {
+fn coverage_omits_false_premises_and_unevaluated_branches() {
     let rules: &Formulas = Box::leak(Box::new(Formulas::parse(
         "(declare-datatype Colour ((red) (green)))
          (define-fun small ((a Int)) Bool (or (< a 3) (= a 3) (= a 1)))
