@@ -2,20 +2,20 @@
 
 use crate::state::InFlightMessage;
 
-/// Something that can happen next.
+/// A transition that the search can take from a state.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum SystemAction {
     /// A node takes all or part of a step, pauses or resumes.
     Step {
         /// The position of the node.
         node: u8,
-        /// The reason.
+        /// The cause of the step.
         cause: StepCause,
         /// The index of the transition. A step has one for each result of a clock reading or a
         /// draw. While the bounds allow a crash, it also has one for each crash point between two
         /// effects.
         transition: u32,
-        /// For a message: set, if a copy of it stays in the network.
+        /// For a delivery, true if a duplicate of the message stays in flight.
         keep: bool,
     },
     /// A message is lost.
@@ -24,7 +24,7 @@ pub enum SystemAction {
     PassTime,
 }
 
-/// The reason of a step. Messages and timers have numbers that mean something to one model.
+/// The cause of a step. Message and timer IDs are valid only within one model.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum StepCause {
     /// A message arrives.
@@ -35,7 +35,7 @@ pub enum StepCause {
     Start,
     /// The process dies between two steps.
     Crash {
-        /// Set, if its unsynced writes are lost too.
+        /// True if its unsynced writes are also lost.
         power: bool,
     },
     /// The node pauses (only in timed models).

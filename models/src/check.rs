@@ -109,7 +109,7 @@ pub(crate) fn check_with<P: Protocol>(
         let mut pass = searcher.search(&remaining, reductions);
         let Some(violation) = pass.broken.take() else { break pass };
         remaining.watch.retain(|other| *other != violation.0);
-        // Another search would meet the same panic.
+        // Another search would hit the same panic.
         let has_panicked =
             matches!(&violation.1, CheckOutcome::Broken { reason, .. } if is_panic(reason));
         broken.insert(0, violation);

@@ -8,7 +8,7 @@ use locklab_core::contract::{Guarantee, Protocol};
 use locklab_core::spec::Goal;
 use stateright::{Model, Property};
 
-/// stateright takes plain functions: there is one for each guarantee and each goal.
+/// stateright takes function pointers, so each guarantee and each goal has its own function.
 type Condition<P, T> = fn(&StateSpace<P, T>, &SystemState<<T as Timing<P>>::Slot>) -> bool;
 
 fn holds<P: Protocol, T: Timing<P>, const INDEX: usize>(

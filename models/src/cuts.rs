@@ -4,7 +4,7 @@ use locklab_core::contract::Guarantee;
 use locklab_core::model::Bounds;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// A bound by name.
+/// A bound that can prune steps of a search.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Bound {
     /// [`Bounds::acquires`](locklab_core::model::Bounds::acquires).
@@ -26,8 +26,8 @@ pub enum Bound {
 }
 
 impl Bound {
-    /// All of them. The number of faults is a bound too, but of the world and not of the search: a
-    /// world with fewer faults than it could have is a world.
+    /// All bounds. Limits on the number of faults are not included: they define the modelled
+    /// environment, and a run with fewer faults is still a complete run.
     pub const ALL: [Self; 8] = [
         Self::Acquires,
         Self::Retries,
@@ -39,7 +39,7 @@ impl Bound {
         Self::Constraint,
     ];
 
-    /// Its name.
+    /// Returns the name that reports use for the bound.
     pub fn name(self) -> &'static str {
         match self {
             Self::Acquires => "acquires",
@@ -55,8 +55,8 @@ impl Bound {
 }
 
 impl Bound {
-    /// Returns the events that never happen, because this bound allows none of them at all; `None` if
-    /// it allows some, or is about how much there is at once.
+    /// Returns the kind of event that this bound excludes entirely. Returns `None` if the bound
+    /// allows some of these events, or limits a quantity other than faults.
     fn untried(self, bounds: &Bounds) -> Option<&'static str> {
         let (allowed, what) = match self {
             Self::Retries => (bounds.retries, "client retries"),
@@ -68,7 +68,7 @@ impl Bound {
         (allowed == 0).then_some(what)
     }
 
-    /// Returns true if a guarantee holds trivially unless this happens.
+    /// Returns true if a guarantee holds trivially without the events that this bound limits.
     fn tries(self, guarantee: Guarantee) -> bool {
         use Guarantee::{Agreement, GrantExclusion, MutualExclusion, TokenOrder};
         match self {
@@ -81,8 +81,8 @@ impl Bound {
     }
 }
 
-/// Returns the events that would have put a guarantee to a harder test in a search, if a bound had
-/// allowed any of them.
+/// Returns the kinds of event that the bounds excluded entirely, and that would have exercised the
+/// guarantee further.
 pub(crate) fn untried(
     cuts: &[(Bound, u64)],
     bounds: &Bounds,
@@ -92,24 +92,24 @@ pub(crate) fn untried(
     tried.filter_map(|(bound, _)| bound.untried(bounds)).collect()
 }
 
-/// The number of moves that each bound forbade.
+/// The number of steps that each bound pruned.
 #[derive(Debug, Default)]
 pub struct Cuts {
     counts: [AtomicU64; Bound::ALL.len()],
 }
 
 impl Cuts {
-    /// A bound forbade a move.
+    /// Records that a bound pruned a step.
     pub(crate) fn count(&self, bound: Bound) {
         self.counts[bound as usize].fetch_add(1, Ordering::Relaxed);
     }
 
-    /// The number of moves that a bound forbade.
+    /// Returns the number of steps that a bound pruned.
     pub fn of(&self, bound: Bound) -> u64 {
         self.counts[bound as usize].load(Ordering::Relaxed)
     }
 
-    /// The bounds that forbade something, with how often.
+    /// Returns the bounds that pruned at least one step, with their counts.
     pub fn reached(&self) -> Vec<(Bound, u64)> {
         let all = Bound::ALL.into_iter().map(|bound| (bound, self.of(bound)));
         all.filter(|(_, cuts)| *cuts > 0).collect()

@@ -110,7 +110,7 @@ pub fn walk_steps(
 /// Restricts a model to the lock's promises; `None` if nothing remains to be checked.
 fn within_promises(mut model: ModelConfig<Erased>) -> Option<ModelConfig<Erased>> {
     let mut promises = model.setting.protocol.promises();
-    // That promise is about a time, which a model does not have.
+    // Such a promise has a time bound, and the model has no time.
     promises.retain(|promise| !promise.has_assumed_pace());
     // A server follows its specification under any fault.
     if model.setting.protocol.specification().is_some() {

@@ -23,7 +23,7 @@ use locklab_core::system::TimerOf;
 use observations::ObservationKey;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A step of one node, in numbers.
+/// A step of one node, with its components replaced by their interned IDs.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Transition {
     /// The position of the node.
@@ -31,9 +31,9 @@ pub(crate) struct Transition {
     pub(crate) after: u32,
     pub(crate) during: u32,
     pub(crate) sent: Vec<u16>,
-    /// The number of messages at the end of these by which connections of a dead process were closed.
+    /// The number of trailing messages in `sent` that close the connections of a crashed process.
     pub(crate) closed: u8,
-    /// The events that it reports; 0 is none.
+    /// The ID of the list of events that it reports; 0 is the empty list.
     pub(crate) seen: u32,
     pub(crate) idle: bool,
     pub(crate) spends: Option<Bound>,
@@ -54,7 +54,7 @@ pub(crate) struct Transition {
     pub(crate) breaks_rule: bool,
 }
 
-/// Moves that are open to a node.
+/// The steps that a node can take in its current state.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Readiness {
     /// The timers that may fire.
@@ -67,7 +67,7 @@ pub(crate) struct Readiness {
 /// The number of bits for a node's index.
 const LINK_BITS: u32 = 4;
 
-/// A node and a cause as one number.
+/// Packs a node's position, its state and a cause into a cache key.
 fn step_key(slot: usize, local: u32, cause: StepCause) -> u64 {
     u64::from(local) << 32 | (slot as u64) << 24 | cause.code()
 }
@@ -97,13 +97,14 @@ pub(crate) struct Expander<P: Protocol, T: Timing<P>> {
     /// The transitions of one step.
     choices: Interner<Vec<u32>>,
     readinesses: Interner<Readiness>,
-    /// The servers' states, without that of the one that takes a step.
+    /// The states of all servers except the one that takes the step.
     server_states: Interner<[u32; MOST_NODES]>,
     pub(crate) observers: Interner<ObserverState>,
     readiness_of: Cache<u32, u32>,
     steps: Cache<u64, u32>,
     observations: Cache<ObservationKey, (u32, GoalSet)>,
-    /// The same as `steps` and `observations`, before the images of the answers are known.
+    /// Like `steps` and `observations`, but for results whose images under symmetry may not be
+    /// recorded yet.
     bare_steps: Cache<u64, u32>,
     bare_observations: Cache<ObservationKey, (u32, GoalSet)>,
 }
@@ -113,7 +114,7 @@ fn small(number: u32) -> u16 {
 }
 
 impl<P: Protocol, T: Timing<P>> Expander<P, T> {
-    /// An expander that knows nothing but the nodes of a system.
+    /// Creates an expander with empty caches.
     pub(crate) fn new(
         config: ModelConfig<P>,
         timing: T,
@@ -148,7 +149,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         expander
     }
 
-    /// The number of different parts of each kind, in words.
+    /// Describes the number of interned components of each kind.
     pub(crate) fn sizes(&self) -> String {
         format!(
             "{} node states, {} messages, {} timers, {} kinds of steps, {} observers' views",
@@ -160,7 +161,8 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         )
     }
 
-    /// Returns true if it will soon run out of numbers, as it does for a lock with an unbounded counter.
+    /// Returns true if message or timer IDs are about to run out, as happens for a lock with an
+    /// unbounded counter.
     pub(crate) fn is_nearly_full(&self) -> bool {
         self.messages.len().max(self.timers.len()) > usize::from(u16::MAX) * 7 / 8
     }
@@ -173,7 +175,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         }
     }
 
-    /// The number of a message; never 0.
+    /// Interns a message and returns its ID, which is never 0.
     fn number_of(&self, message: NetworkMessage<P>) -> u16 {
         let slot = |node| self.slot(node) as u32;
         let link = slot(message.from) << LINK_BITS | slot(message.to);
@@ -187,17 +189,18 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         self.nodes.iter().position(|other| *other == node).expect("a node of this system")
     }
 
-    /// The link of a message: its sender before its receiver, as one number.
+    /// Returns the link of a message, with the sender in the high bits and the receiver in the low
+    /// bits.
     pub(crate) fn link(&self, message: u16) -> u32 {
         self.links.get(u32::from(message) - 1).expect("a message has a link")
     }
 
-    /// The position of the node from which a message comes.
+    /// Returns the position of a message's sender.
     pub(crate) fn sender(&self, message: u16) -> usize {
         (self.link(message) >> LINK_BITS) as usize
     }
 
-    /// The position of the node to which a message goes.
+    /// Returns the position of a message's receiver.
     pub(crate) fn receiver(&self, message: u16) -> usize {
         (self.link(message) & ((1 << LINK_BITS) - 1)) as usize
     }
@@ -206,7 +209,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         self.messages.get(u32::from(message) - 1)
     }
 
-    /// The number of a timer.
+    /// Interns a timer and returns its ID.
     pub(crate) fn number_of_timer(&self, timer: TimerOf<P>) -> u16 {
         small(self.timers.intern(timer))
     }
@@ -215,7 +218,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         self.timers.get(u32::from(timer))
     }
 
-    /// The moves that are open to a node in this state.
+    /// Returns the steps that a node can take in this state.
     pub(crate) fn readiness(&self, local: u32) -> &Readiness {
         let number = self.readiness_of.get_or_compute(local, || {
             let node = self.locals.get(local);
@@ -316,7 +319,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         self.events.get(seen)
     }
 
-    /// A cause in full.
+    /// Resolves the IDs in a cause to the input that the node receives.
     pub(crate) fn input(&self, cause: StepCause) -> NodeInput<P> {
         match cause {
             StepCause::Message(flight) => {

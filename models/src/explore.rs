@@ -15,10 +15,10 @@ use locklab_core::model::ModelConfig;
 use locklab_core::spec::Verdict;
 use locklab_core::system::System;
 
-/// The columns of a line, at most, where there is a choice.
+/// The maximum width of a folded line.
 const WIDTH: usize = 90;
 
-/// Fields that never change in a run: they would only hide those that do.
+/// Fields that are omitted because they never change during a run.
 const FIXED: [&str; 2] = ["settings: ", "workload: "];
 
 /// An interactive explorer of a model.
@@ -34,7 +34,7 @@ pub struct Explorer {
 pub struct ExploredStep {
     /// The step.
     pub story: StoryStep,
-    /// The servers that lead after it, by their own belief.
+    /// The servers that consider themselves leaders after the step.
     pub leaders: Vec<ServerId>,
     /// The guarantees that it violates, with their monitors' reasons.
     pub breaks: Vec<(Guarantee, String)>,
@@ -43,20 +43,19 @@ pub struct ExploredStep {
 /// A state, the path to it, and its enabled steps.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ExploredState {
-    /// The steps that led to it, from the start of all nodes on.
+    /// The steps that led to it after all nodes started.
     pub steps: Vec<ExploredStep>,
-    /// The servers that lead from the start on.
+    /// The servers that consider themselves leaders before the first step.
     pub first_leaders: Vec<ServerId>,
     /// The number of initial steps that belong to the prelude and were not chosen.
     pub given: usize,
-    /// Each node, as the program prints it.
+    /// The debug representation of each node.
     pub nodes: Vec<(NodeId, String)>,
     /// The enabled steps.
     pub next: Vec<ExploredStep>,
 }
 
 impl Explorer {
-    /// An explorer of this configuration.
     pub(crate) fn new(configuration: &ModelConfig<Erased>) -> Self {
         // The user must see symmetric nodes as distinct.
         let plain = ModelConfig { alike: Vec::new(), ..configuration.clone() };
@@ -120,7 +119,7 @@ impl Explorer {
         Some(choices)
     }
 
-    /// Everything that can happen in a state, also where something is broken.
+    /// Returns the enabled actions of a state, even if it violates a guarantee.
     fn moves(&self, state: &SystemState) -> Vec<SystemAction> {
         let mut moves = Vec::new();
         self.model.moves_of(state, &mut moves);
@@ -164,7 +163,8 @@ impl Explorer {
     }
 }
 
-/// A state by what it is made of, and not by the numbers that a model has for that.
+/// Returns the nodes and messages of a state as text, which is comparable across models, unlike
+/// interned IDs.
 fn in_words(model: &LockModel<Erased>, state: &SystemState) -> (Vec<String>, Vec<String>) {
     let nodes = state.nodes.iter().take(model.nodes().len());
     let nodes = nodes.map(|local| format!("{:?}", model.expander().locals.get(*local)));
@@ -177,15 +177,14 @@ fn in_words(model: &LockModel<Erased>, state: &SystemState) -> (Vec<String>, Vec
     (nodes.collect(), flying)
 }
 
-/// A value as `{:#?}` prints it, with each part that fits into a line on one line, and without
-/// what never changes.
+/// Condenses `{:#?}` output: joins each part that fits on one line, and omits the [`FIXED`] fields.
 fn folded(pretty: &str) -> String {
     let mut lines = pretty.lines().peekable();
     let first = lines.next().unwrap_or_default();
     block(first, &mut lines).join("\n")
 }
 
-/// The lines of the value that begins with this line.
+/// Returns the folded lines of the value that starts at `first`.
 fn block<'a>(
     first: &'a str,
     rest: &mut std::iter::Peekable<impl Iterator<Item = &'a str>>,

@@ -27,7 +27,7 @@ pub struct TraceStep {
     pub cause: RouteCause,
     /// The messages that it sent, each as its receiver and its debug representation.
     pub sent: Vec<(NodeId, String)>,
-    /// The messages by which its machine closed its connections, if it died.
+    /// The messages that closed its connections, if it crashed.
     pub closed: Vec<(NodeId, String)>,
     /// The events that it reported, in order.
     pub seen: Vec<Event>,
@@ -116,14 +116,14 @@ impl TraceValidator {
 }
 
 impl LockModel<Erased> {
-    /// The messages that a step sends, what it reports, and how it ends.
+    /// Returns the messages that a transition sends, the events that it reports, and how it ends.
     fn looks(&self, transition: u32) -> (Vec<(NodeId, String)>, &[Event], StepEnd) {
         let transition = self.expander().get(transition);
         let sent = &transition.sent[..transition.sent.len() - usize::from(transition.closed)];
         (self.shown(sent), self.expander().events(transition.seen), transition.end)
     }
 
-    /// The messages by which connections are closed in a step.
+    /// Returns the messages that close connections in a transition.
     fn closed(&self, transition: u32) -> Vec<(NodeId, String)> {
         let transition = self.expander().get(transition);
         self.shown(&transition.sent[transition.sent.len() - usize::from(transition.closed)..])
@@ -155,7 +155,7 @@ impl LockModel<Erased> {
         Some(self.plain_successor(state, SystemAction::Drop(flight))?.state)
     }
 
-    /// The cause of a step: at most one.
+    /// Returns the model's cause for a trace step, with the node's position. There is at most one.
     fn causes(&self, state: &SystemState, step: &TraceStep) -> Vec<(usize, StepCause)> {
         let slot = self.expander().slot(step.node);
         let cause = match &step.cause {
@@ -175,7 +175,7 @@ impl LockModel<Erased> {
         cause.map(|cause| (slot, cause)).into_iter().collect()
     }
 
-    /// The states after all steps that look like this one.
+    /// Returns the successor states of all transitions that match a trace step.
     fn fitting(&self, state: &SystemState, step: &TraceStep) -> Vec<SystemState> {
         let mut fitting = Vec::new();
         let keep = matches!(step.cause, RouteCause::Delivered { again: true, .. });
@@ -213,7 +213,7 @@ impl LockModel<Erased> {
                 }
             }
         }
-        // It died before anything of the step had left it: as good as dying before the step.
+        // A crash before the step had any visible effect is equivalent to a crash before the step.
         if let (Some(crash), [], []) = (crash, &step.sent[..], &step.seen[..]) {
             let slot = self.expander().slot(step.node);
             let before = match &step.cause {
@@ -231,7 +231,7 @@ impl LockModel<Erased> {
         fitting
     }
 
-    /// The states after a process died between two steps, and its machine closed these connections.
+    /// Returns the possible states after a crash between two steps that closed these connections.
     fn after(
         &self,
         state: &SystemState,

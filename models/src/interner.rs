@@ -13,16 +13,16 @@ use std::hash::Hash;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
-/// The number of locks that guard a table, so that threads seldom meet.
+/// The number of separately locked shards in a table, to reduce contention.
 const SHARDS: usize = 32;
 
 /// The capacity of the first chunk. Each later chunk doubles it.
 const FIRST_CHUNK: usize = 64;
 
-/// Chunks enough for all numbers.
+/// The number of chunks needed to cover the range of IDs.
 const CHUNKS: usize = 26;
 
-/// Values by their numbers, each once.
+/// Stores each distinct value once, and identifies it by a number.
 #[derive(Debug)]
 pub(crate) struct Interner<T> {
     chunks: [OnceLock<Box<[OnceLock<T>]>>; CHUNKS],
@@ -40,7 +40,7 @@ impl<T> Default for Interner<T> {
     }
 }
 
-/// The chunk of a number, and its place there.
+/// Returns the index of the chunk that holds a number, and its offset in that chunk.
 fn place(number: u32) -> (usize, usize) {
     let position = number as usize + FIRST_CHUNK;
     let chunk = position.ilog2() - FIRST_CHUNK.ilog2();
@@ -60,14 +60,14 @@ impl<T: Hash + Eq> Interner<T> {
     ///
     /// # Panics
     ///
-    /// If no such number was given.
+    /// Panics if this interner did not assign the number.
     pub(crate) fn get(&self, number: u32) -> &T {
         let (chunk, place) = place(number);
         let chunk = self.chunks[chunk].get().expect("a number of this interner");
         chunk[place].get().expect("a number of this interner")
     }
 
-    /// The number of this value, from now on if it has none.
+    /// Returns the number of this value, and assigns one if the value is new.
     pub(crate) fn intern(&self, value: T) -> u32 {
         let hash = StableHasher::hash_of(&value);
         let mut index = lock(&self.index[shard(hash)]);
@@ -95,7 +95,7 @@ impl<T: Hash + Eq> Interner<T> {
     }
 }
 
-/// A map from numbers to numbers that are given once.
+/// A concurrent map between numbers, in which each key can be set only once.
 #[derive(Debug)]
 pub(crate) struct NumberMap {
     chunks: [OnceLock<Box<[AtomicU32]>>; CHUNKS],
@@ -108,13 +108,13 @@ impl Default for NumberMap {
 }
 
 impl NumberMap {
-    /// The number that was given to this one.
+    /// Returns the value for `number`, if it is set.
     pub(crate) fn get(&self, number: u32) -> Option<u32> {
         let (chunk, place) = place(number);
         self.chunks[chunk].get()?[place].load(Ordering::Acquire).checked_sub(1)
     }
 
-    /// Gives a number to this one; false if it has another one already.
+    /// Maps `number` to `given`. Returns false if it is already mapped to a different value.
     pub(crate) fn set(&self, number: u32, given: u32) -> bool {
         let (chunk, place) = place(number);
         let chunk = self.chunks[chunk].get_or_init(|| {
@@ -128,7 +128,7 @@ impl NumberMap {
     }
 }
 
-/// Results by what they were computed from.
+/// A concurrent cache of computed results.
 #[derive(Debug)]
 pub(crate) struct Cache<K, V> {
     shards: [Mutex<HashTable<(K, V)>>; SHARDS],

@@ -18,16 +18,16 @@ use locklab_core::panics;
 use locklab_core::system::{NodeMachine, PacketOf, System, SystemEffect, TimerOf};
 use timers::TimerSet;
 
-/// The state of a node with what a host keeps for it.
+/// The state of a node, including the state that a host keeps for it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct LocalState<P: Protocol, C> {
     /// The process and the disk.
     pub(crate) part: NodeMachine<P>,
-    /// The timers that run and are not measured. Each may fire at any moment, or never.
+    /// The armed timers that are not measured. Each may fire at any moment, or never.
     pub(crate) timers: TimerSet<TimerOf<P>>,
     /// The measured timers, and the node's other timing state.
     pub(crate) clock: C,
-    /// The number of times that its application has asked for a lock.
+    /// The number of times that its application has requested a lock.
     pub(crate) acquires: u8,
 }
 
@@ -39,7 +39,7 @@ pub(crate) struct NetworkMessage<P: Protocol> {
     pub(crate) body: PacketOf<P>,
 }
 
-/// Something that happens to a node.
+/// An input to a node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum NodeInput<P: Protocol> {
     Message { from: NodeId, body: PacketOf<P> },
@@ -50,17 +50,17 @@ pub(crate) enum NodeInput<P: Protocol> {
     Resume,
 }
 
-/// The end of a step.
+/// How a step ends.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum StepEnd {
-    /// All of its effects happen.
+    /// All of its effects are applied.
     Whole,
     /// The process crashes after this many effects. With `power`, it also loses its unsynced
     /// writes.
     Dead { after: usize, power: bool },
 }
 
-/// One way that a step of a node can go.
+/// One possible outcome of a node's step.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct LocalTransition<P: Protocol, C> {
     /// The node after it.
@@ -69,8 +69,7 @@ pub(crate) struct LocalTransition<P: Protocol, C> {
     pub(crate) before_crash: Option<LocalState<P, C>>,
     /// The messages that left the node, in order.
     pub(crate) sent: Vec<NetworkMessage<P>>,
-    /// The number of messages at the end of these by which its machine closed the connections of the
-    /// process, which died.
+    /// The number of trailing messages in `sent` that close the connections of the crashed process.
     pub(crate) closed: usize,
     /// The events that it reported, in order.
     pub(crate) seen: Vec<Event>,
@@ -84,7 +83,7 @@ pub(crate) struct LocalTransition<P: Protocol, C> {
     pub(crate) is_silent: bool,
     /// The expiries that a crash kept it from reporting.
     pub(crate) unreported: Vec<Event>,
-    /// Set, if it takes a server further than the search goes.
+    /// True if it leaves a server in a state that the search's constraint excludes.
     pub(crate) beyond: bool,
     pub(crate) end: StepEnd,
     /// The description of the panic that prevented the step, if any.
@@ -98,7 +97,7 @@ impl<P: Protocol, C: Clone> LocalTransition<P, C> {
         stepped.server().is_some_and(Node::has_broken_a_rule)
     }
 
-    /// A step after which a node is so, and of which there is nothing to see.
+    /// Creates a transition to `after` that has no observable effects.
     fn silent(after: LocalState<P, C>) -> Self {
         Self {
             after,
@@ -118,7 +117,7 @@ impl<P: Protocol, C: Clone> LocalTransition<P, C> {
     }
 }
 
-/// A step that has begun.
+/// A step whose effects have not been applied yet.
 struct Begun<'a, P: Protocol, C> {
     node: NodeId,
     input: &'a NodeInput<P>,
@@ -126,7 +125,7 @@ struct Begun<'a, P: Protocol, C> {
     state: LocalState<P, C>,
     /// The events that were reported before the machine's own.
     seen: Vec<Event>,
-    /// Set, if a measured timer fired.
+    /// True if a measured timer fired.
     was_measured: bool,
 }
 
@@ -221,7 +220,7 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
         transitions
     }
 
-    /// The transitions in which the process dies in the middle of the step.
+    /// Adds the transitions in which the process crashes in the middle of the step.
     fn torn(
         &self,
         begun: &Begun<'_, P, T::Clock>,
@@ -235,17 +234,20 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
         let kinds: &[bool] = if bounds.power_failures > 0 { &[false, true] } else { &[false] };
         for power in kinds.iter().copied() {
             let mut last = self.transition(begun, execution, StepEnd::Dead { after: 0, power });
-            // As good as dying before the step, unless its machine closes other connections now.
+            // This is equivalent to a crash before the step, unless it closes different
+            // connections.
             let before = self.closed_connections(begun.node, &begun.state.part, power);
             if last.sent != before && !transitions.contains(&last) {
                 transitions.push(last.clone());
             }
             for after in 1..execution.effects.len() {
-                // Timers die with the process, and answers are part of the step.
+                // Timers do not survive a crash, and clock readings and random values are internal
+                // to the step.
                 if !survives_crash::<P>(&execution.effects[after - 1]) {
                     continue;
                 }
-                // Of messages that may be lost, all may as well have been sent.
+                // If messages can be lost, a crash between two sends is equivalent to sending both
+                // and losing the second.
                 let sends = |effect: &SystemEffect<P>| matches!(effect, Effect::Send { .. });
                 if bounds.may_lose() && execution.effects[after - 1..=after].iter().all(sends) {
                     continue;
@@ -279,8 +281,8 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
         }
     }
 
-    /// The messages by which a machine closes the connections of a process that dies on it; none if the
-    /// power fails.
+    /// Returns the messages that close the connections of a crashed process. A power failure sends
+    /// none.
     fn closed_connections(
         &self,
         node: NodeId,
@@ -317,7 +319,7 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
         }
     }
 
-    /// Applies the effects, up to the end.
+    /// Applies the effects of an execution, up to the crash point in `end` if there is one.
     fn transition(
         &self,
         begun: &Begun<'_, P, T::Clock>,
@@ -369,7 +371,7 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
                 (dead, Some(during))
             }
         };
-        // That a measured timer has fired is something, even if nothing comes of it.
+        // Firing a measured timer changes the state, even if the node ignores it.
         let changes = after != begun.state || begun.was_measured;
         let idle = !changes && sent.is_empty() && closed.is_empty() && seen.is_empty();
         let spends = spends(begun.input, &sent, &seen, wrote);
@@ -447,7 +449,7 @@ impl<P: Protocol, C> LocalState<P, C> {
     }
 }
 
-/// A node whose clock changes, and nothing else.
+/// Returns a transition that changes only the node's clock, and reports `event`.
 fn with_clock<P: Protocol, C: Clone>(
     before: &LocalState<P, C>,
     clock: C,

@@ -19,58 +19,58 @@ pub struct RouteStep {
     pub node: NodeId,
     /// The cause.
     pub cause: RouteCause,
-    /// The effects that leave the node, in order; of a step in which the process dies, those before, and
-    /// the messages by which its machine closes its connections.
+    /// The externally visible effects, in order. If the process crashes, these are the effects
+    /// before the crash, followed by the messages that close its connections.
     pub effects: Vec<RouteEffect>,
-    /// The death of the process in or after it, if it dies.
+    /// The crash of the process during or after the step, if any.
     pub crash: Option<CrashPoint>,
 }
 
 /// The cause of a step.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum RouteCause {
-    /// It starts, or starts again.
+    /// The node starts or restarts.
     Started,
     /// A message arrives.
     Delivered {
         /// The sender.
         from: NodeId,
-        /// The message, as the program prints it.
+        /// The debug representation of the message.
         message: String,
-        /// Set, if a copy of it stays in the network.
+        /// True if a duplicate stays in flight.
         again: bool,
     },
     /// A timer fires.
     Fired {
-        /// The timer, as the program prints it.
+        /// The debug representation of the timer.
         timer: String,
     },
-    /// It dies between two steps.
+    /// The node crashes between two steps.
     Died,
 }
 
-/// An effect that leaves a node.
+/// An effect that is visible to the node's host.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum RouteEffect {
     /// A message.
     Sent {
         /// The receiver.
         to: NodeId,
-        /// The message, as the program prints it.
+        /// The debug representation of the message.
         message: String,
     },
-    /// A timer runs from now on.
+    /// A timer is armed.
     Armed {
-        /// The timer, as the program prints it.
+        /// The debug representation of the timer.
         timer: String,
         /// The clock that it runs on.
         clock: Clock,
-        /// The end of it.
+        /// When it expires.
         when: TimerExpiry,
     },
-    /// A timer runs no more.
+    /// A timer is disarmed.
     Disarmed {
-        /// The timer, as the program prints it.
+        /// The debug representation of the timer.
         timer: String,
     },
     /// A random decision.
@@ -80,12 +80,12 @@ pub enum RouteEffect {
     },
 }
 
-/// The place in a step at which a process dies.
+/// How a process crashes during or after a step.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct CrashPoint {
-    /// Set, if unsynced writes are lost with it.
+    /// True if unsynced writes are lost.
     pub power: bool,
-    /// Set, if the rest of the step is lost too: it dies between two effects.
+    /// True if the process crashes between two effects, so that the rest of the step is lost.
     pub torn: bool,
 }
 
@@ -137,7 +137,8 @@ pub(crate) fn route<P: Protocol, T: Timing<P>>(
 }
 
 impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
-    /// The cause of a step in the terms of a host; none of what is no step there.
+    /// Converts a cause to its host-independent form. Returns `None` for a pause or a resumption,
+    /// which routes omit.
     fn route_cause(&self, cause: StepCause, again: bool) -> Option<RouteCause> {
         Some(match cause {
             StepCause::Message(flight) => {
@@ -179,7 +180,7 @@ fn executions<P: Protocol, T: Timing<P>>(
     stepper.executions(node, &system.part(node), input)
 }
 
-/// The effects that left a node in the step that took it from one part to another.
+/// Returns the visible effects of the step that took a node from `part` to `after`.
 fn effects<P: Protocol, T: Timing<P>>(
     stepper: &Stepper<'_, P, T>,
     node: NodeId,

@@ -4,16 +4,16 @@ use locklab_core::model::MOST_IN_FLIGHT;
 use std::fmt::Debug;
 use std::hash::{Hash, Hasher};
 
-/// The most nodes that a state has room for.
+/// The maximum number of nodes in a state.
 pub const MOST_NODES: usize = 8;
 
-/// This many half ticks or more mean forever.
+/// A number of half ticks that represents an unbounded time.
 pub(crate) const NEVER: u16 = u16::MAX;
 
-/// The same, for the first half tick.
+/// Like [`NEVER`], but marks a message that was sent in the current half tick.
 pub(crate) const NEVER_YET: u16 = NEVER - 1;
 
-/// Half a tick less; what never happens stays so.
+/// Subtracts half a tick from a remaining time. An unbounded time stays unbounded.
 pub(crate) fn sooner(left: u16) -> u16 {
     if left >= NEVER_YET { NEVER } else { left.saturating_sub(1) }
 }
@@ -27,10 +27,10 @@ pub struct InFlightMessage {
 
 /// The representation of a message in flight.
 pub trait MessageSlot: Copy + Ord + Hash + Default + Debug + Send + Sync + 'static {
-    /// A message, as it is kept.
+    /// Converts a message to its stored form.
     fn pack(flight: InFlightMessage) -> Self;
 
-    /// A message, as it is.
+    /// Converts the stored form back to a message.
     fn unpack(self) -> InFlightMessage;
 }
 
@@ -55,8 +55,8 @@ impl MessageSlot for InFlightMessage {
     }
 }
 
-/// A state of the whole system. It is a few words long and holds no pointer: the parts are interned
-/// by the model. Where time passes it holds distances in time, and no time of day.
+/// A state of the whole system. It is a few words long and holds no pointers, because the model
+/// interns its components. In a timed model, it holds only relative times.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct SystemState<S = u16> {
     /// The states of all nodes, by position.
@@ -68,16 +68,16 @@ pub struct SystemState<S = u16> {
     pub(crate) flights: [S; MOST_IN_FLIGHT],
     /// The number of late messages at the front of `flights`, if delays are bounded.
     pub(crate) late: u8,
-    /// The use of the bounds so far.
+    /// The number of bounded events so far.
     pub(crate) used: Used,
 }
 
-/// The use that a run has made of its bounds.
+/// The number of events that a run has counted against each bound.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(crate) struct Used {
     pub(crate) retries: u8,
     pub(crate) failures: u8,
-    /// Counted only where they are bounded.
+    /// Counted only if expiries are bounded.
     pub(crate) expiries: u8,
     pub(crate) server_timers: u8,
     pub(crate) duplicates: u8,
@@ -132,7 +132,7 @@ impl Hash for Used {
 }
 
 impl<S: MessageSlot> SystemState<S> {
-    /// No nodes and no messages.
+    /// Creates a state without nodes or messages.
     pub(crate) fn empty(observer: u32) -> Self {
         Self {
             nodes: [0; MOST_NODES],
@@ -178,7 +178,7 @@ impl<S: MessageSlot> SystemState<S> {
         self.late -= u8::from(position < self.late.into());
     }
 
-    /// Makes the first message behind the late ones late as well.
+    /// Marks the first queued message as late.
     pub(crate) fn make_late(&mut self) {
         self.late += 1;
         self.flights[..self.late.into()].sort_unstable();
@@ -233,7 +233,7 @@ mod tests {
         assert!(!state.send(7, |_| true));
     }
 
-    /// A new field of a state does not compile here until it is changed below.
+    /// Adding a field to `SystemState` breaks the pattern below, so that this test must cover it.
     #[test]
     fn every_field_is_in_the_fingerprint() {
         let SystemState { nodes, observer, flights, late, used } = EMPTY;

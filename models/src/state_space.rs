@@ -29,7 +29,7 @@ use locklab_core::spec::{Goal, Verdict};
 use locklab_core::system::System;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-/// A system in which anything may happen that the bounds allow, without time or with it.
+/// All interleavings of a system that the bounds allow, in a timed or untimed model.
 #[derive(Debug)]
 pub struct StateSpace<P: Protocol, T: Timing<P>> {
     expander: Expander<P, T>,
@@ -40,15 +40,15 @@ pub struct StateSpace<P: Protocol, T: Timing<P>> {
     begin: SystemState<T::Slot>,
 }
 
-/// A system in which any timer fires at any moment.
+/// The untimed model, in which any armed timer can fire at any moment.
 pub type LockModel<P> = StateSpace<P, Untimed>;
 
 impl<P: Protocol> LockModel<P> {
-    /// A model of this configuration.
+    /// Creates a model of this configuration.
     ///
     /// # Panics
     ///
-    /// If it has more nodes than a state has room for.
+    /// Panics if the configuration has more than [`MOST_NODES`] nodes.
     pub fn new(config: ModelConfig<P>) -> Self {
         Self::with_timing(config, Untimed)
     }
@@ -87,12 +87,12 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         model
     }
 
-    /// The configuration that it is a model of.
+    /// Returns the model's configuration.
     pub fn configuration(&self) -> &ModelConfig<P> {
         &self.expander.config
     }
 
-    /// The moves that each bound forbade.
+    /// Returns the number of steps that each bound pruned.
     pub fn cuts(&self) -> &Cuts {
         &self.cuts
     }
@@ -134,7 +134,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         reasons.into_iter().skip(1).min().or(first)
     }
 
-    /// The number of different parts that the states are made of, in words.
+    /// Describes the number of interned components of each kind.
     pub fn sizes(&self) -> String {
         self.expander.sizes()
     }
@@ -176,12 +176,12 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         &self.observer(state).broken
     }
 
-    /// The state in which the search begins: all nodes started, and the prelude over.
+    /// Returns the canonical initial state, after all nodes have started and the prelude has run.
     pub(crate) fn begin(&self) -> SystemState<T::Slot> {
         self.canonical(self.begin).0
     }
 
-    /// The same, with every node under its own name.
+    /// Returns the initial state without permuting symmetric nodes.
     pub(crate) fn plain_begin(&self) -> SystemState<T::Slot> {
         self.begin
     }
@@ -212,7 +212,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         T::order(self.expander.link(flight.message), flight, self.bounds().in_order)
     }
 
-    /// Brings messages into the order in which a state has them.
+    /// Sorts messages into the order in which a state stores them.
     pub(crate) fn arrange(&self, slots: &mut [T::Slot]) {
         slots.sort_by_key(|slot| self.place(*slot));
     }
@@ -237,7 +237,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         self.expander.transitions(slot, state.nodes[slot], cause, may_crash)
     }
 
-    /// Forgets what earlier searches counted and reached.
+    /// Resets the pruning counts and the reached goals.
     pub(crate) fn reset(&self) {
         self.cuts.clear();
         self.reached.store(0, Ordering::Relaxed);

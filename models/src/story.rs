@@ -32,7 +32,7 @@ pub enum StepKind {
         from: NodeId,
         /// The receiver.
         to: NodeId,
-        /// The message in words.
+        /// A short description of the message.
         message: String,
         /// True if a duplicate stayed in flight.
         again: bool,
@@ -43,14 +43,14 @@ pub enum StepKind {
         from: NodeId,
         /// The node that it did not reach.
         to: NodeId,
-        /// The message in words.
+        /// A short description of the message.
         message: String,
     },
     /// A timer fired.
     Fired {
         /// The node.
         node: NodeId,
-        /// The timer in words.
+        /// A short description of the timer.
         timer: String,
     },
     /// A process crashed, between two steps or in the middle of one.
@@ -119,7 +119,7 @@ pub fn tell<P: Protocol, T: Timing<P>>(
     tell_with_time(model, way).into_iter().map(|(_, step)| step).collect()
 }
 
-/// The same, with the number of half ticks before each step.
+/// Like [`tell`], but also returns the time of each step, in half ticks.
 pub(crate) fn tell_with_time<P: Protocol, T: Timing<P>>(
     model: &StateSpace<P, T>,
     way: &[SystemAction],
@@ -275,7 +275,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         StoryStep { kind, seen, sent: sent.collect() }
     }
 
-    /// An action in words that need no state.
+    /// Describes an action without reference to a state.
     pub(crate) fn kind_of(&self, action: SystemAction) -> StepKind {
         let in_words = |flight: InFlightMessage| {
             let NetworkMessage { from, to, body } = self.expander().message(flight.message);
@@ -307,7 +307,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
     }
 }
 
-/// A value in few words.
+/// Returns the abbreviated `Debug` output of a value.
 pub(crate) fn words(value: &impl fmt::Debug) -> String {
     short(&format!("{value:?}"))
 }
@@ -325,7 +325,7 @@ const NUMBERS: [(&str, &str); 9] = [
     ("Sequence(", ""),
 ];
 
-/// A value in fewer words than `Debug` makes of it.
+/// Abbreviates `Debug` output by shortening IDs and removing wrappers.
 pub(crate) fn short(debug: &str) -> String {
     let mut text = debug.to_owned();
     for (name, sign) in NUMBERS {

@@ -23,7 +23,7 @@ use crate::state::{InFlightMessage, MOST_NODES, MessageSlot, SystemState};
 use locklab_core::id::NodeId;
 use std::sync::OnceLock;
 
-/// The place that each node goes to, by position.
+/// The new position of each node, indexed by its old position.
 pub(crate) type Permutation = [u8; MOST_NODES];
 
 /// The images of state components under permutations of symmetric nodes.
@@ -50,7 +50,7 @@ impl Images {
         Self(std::iter::repeat_with(NumberMap::default).take(permutations).collect())
     }
 
-    /// The image of a number, as far as that is known.
+    /// Returns the image of a number, if it is known.
     pub(crate) fn get(&self, permutation: usize, number: u32) -> Option<u32> {
         if permutation == 0 { Some(number) } else { self.0[permutation].get(number) }
     }
@@ -128,7 +128,7 @@ impl Symmetry {
         (0..self.permutations.len()).find(back).expect("they form a group")
     }
 
-    /// One permutation, and then another.
+    /// Returns the permutation that applies `first` and then `second`.
     pub(crate) fn both(&self, first: usize, second: usize) -> usize {
         self.after[second][first]
     }
@@ -171,7 +171,7 @@ impl Symmetry {
     ) -> Option<([u32; MOST_NODES], u32)> {
         let mut nodes = state.nodes;
         for (place, to) in self.permutations[permutation].iter().enumerate() {
-            // Places that no node has stay as they are.
+            // Unused positions stay unchanged.
             if usize::from(*to) != place || state.nodes[place] != 0 {
                 nodes[usize::from(*to)] = self.locals.get(permutation, state.nodes[place])?;
             }
@@ -179,7 +179,7 @@ impl Symmetry {
         Some((nodes, self.observers.get(permutation, state.observer)?))
     }
 
-    /// The image of a state. `arrange` brings messages into the order of a state.
+    /// Returns the image of a state. `arrange` sorts its messages.
     pub(crate) fn permuted<S: MessageSlot>(
         &self,
         state: &SystemState<S>,
@@ -198,7 +198,7 @@ impl Symmetry {
         Some(permuted)
     }
 
-    /// The smallest of all states that a permutation makes of this one, and that permutation.
+    /// Returns the smallest image of a state, and the permutation that yields it.
     pub(crate) fn canonical<S: MessageSlot>(
         &self,
         state: SystemState<S>,

@@ -7,9 +7,9 @@ use locklab_core::system::TimerOf;
 use std::fmt::Debug;
 use std::hash::Hash;
 
-/// The part that time has in a model: [`Untimed`], or that of the timed model.
+/// How a model treats time. It is implemented by [`Untimed`] and by the timed model.
 pub trait Timing<P: Protocol>: Debug + Send + Sync + 'static {
-    /// The state of a node besides its machine and the timers that may fire at any moment.
+    /// The timing state of a node, such as its measured timers.
     type Clock: Clone + Eq + Hash + Debug + Default + Send + Sync;
 
     /// The representation of a message in flight.
@@ -28,7 +28,8 @@ pub trait Timing<P: Protocol>: Debug + Send + Sync + 'static {
     /// with equal keys stay in the order of sending.
     fn order(link: u32, flight: InFlightMessage, in_order: bool) -> (u32, u16);
 
-    /// Measures a timer that is armed; false if it is not measured and may fire at any moment.
+    /// Starts measuring an armed timer. Returns false if the timer is not measured, and so may fire
+    /// at any moment.
     fn arm(&self, clock: &mut Self::Clock, timer: &TimerOf<P>, arming: TimerContext) -> bool;
 
     /// Removes a timer, and returns true if it was measured.
@@ -37,7 +38,7 @@ pub trait Timing<P: Protocol>: Debug + Send + Sync + 'static {
     /// The measured timers that may fire now.
     fn ready(clock: &Self::Clock) -> Vec<TimerOf<P>>;
 
-    /// The permits of a clock.
+    /// Returns the steps that a node's clock allows.
     fn permits(&self, clock: &Self::Clock) -> AllowedMoves;
 
     /// Returns the clock of a node that pauses.
@@ -46,7 +47,7 @@ pub trait Timing<P: Protocol>: Debug + Send + Sync + 'static {
     /// Returns the clock of a node that resumes.
     fn resumed(clock: &Self::Clock) -> Self::Clock;
 
-    /// A clock half a tick later; `None` if something must happen before.
+    /// Returns the clock half a tick later, or `None` if a step is due before then.
     fn later(clock: &Self::Clock) -> Option<Self::Clock>;
 }
 
@@ -57,16 +58,16 @@ pub struct TimerContext {
     pub(crate) node: NodeId,
     /// The time at which it fires.
     pub(crate) when: TimerExpiry,
-    /// Set, if the node has read a clock in the same step.
+    /// True if the node has read a clock in the same step.
     pub(crate) has_read_clock: bool,
 }
 
-/// The moves of a node that its clock lets happen.
+/// The steps that a node's clock allows.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct AllowedMoves {
-    /// Set, if it takes steps.
+    /// True unless the node is paused.
     pub(crate) runs: bool,
-    /// Set, if one of its timers must fire before time passes.
+    /// True if one of its timers must fire before time passes.
     pub(crate) is_due: bool,
     /// Set if the node can pause.
     pub(crate) may_pause: bool,
@@ -74,7 +75,7 @@ pub struct AllowedMoves {
     pub(crate) may_resume: bool,
 }
 
-/// No time: any timer that runs may fire at any moment, or never.
+/// The timing of the untimed model: any armed timer may fire at any moment, or never.
 #[derive(Clone, Copy, Debug)]
 pub struct Untimed;
 

@@ -145,7 +145,7 @@ struct NotYetCovered {
 }
 
 impl NotYetCovered {
-    /// Asks a model what was come by in it, before it is forgotten.
+    /// Records a model's coverage before the model is discarded.
     fn look<P: Protocol>(&mut self, model: &LockModel<P>) {
         self.cuts += Bound::ALL.iter().map(|bound| model.cuts().of(*bound)).sum::<u64>();
         self.missed.retain(|goal| !model.has_reached(*goal));
@@ -156,7 +156,7 @@ impl NotYetCovered {
     }
 }
 
-/// The walk of this number, and what broke at its end.
+/// Runs the walk with this index. Returns its path, and the guarantee that it violated, if any.
 fn one<P: Protocol>(
     model: &LockModel<P>,
     walks: WalkLimits,

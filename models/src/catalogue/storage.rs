@@ -1,11 +1,12 @@
-//! The storage alone.
+//! Configurations that check the storage without a lock.
 
 use crate::storage_only::StorageOnlyProtocol;
 use locklab_core::contract::{Fencing, Guarantee};
 use locklab_core::model::{Bounds, ModelConfig, ModelSize};
 use locklab_core::spec::Goal;
 
-/// The configurations of the bare storage that are checked in this size.
+/// Returns the storage-only configurations of this size, or none if the size specifies a number of
+/// servers.
 pub fn storage_configs(size: ModelSize) -> Vec<ModelConfig<StorageOnlyProtocol>> {
     if size.servers.is_some() {
         return Vec::new();
@@ -14,8 +15,8 @@ pub fn storage_configs(size: ModelSize) -> Vec<ModelConfig<StorageOnlyProtocol>>
     fences.map(|fencing| storage(size.clients(), 1, fencing)).into()
 }
 
-/// The storage alone, against clients with any tokens, while messages are doubled and processes
-/// lose power.
+/// Returns a configuration that checks the storage against clients with arbitrary tokens, under
+/// message duplication and power failures.
 pub fn storage(clients: usize, sections: u8, fencing: Fencing) -> ModelConfig<StorageOnlyProtocol> {
     let many = u32::try_from(clients).expect("a few clients");
     let protocol = StorageOnlyProtocol { clients: many, tokens: 2 };

@@ -16,7 +16,7 @@ use locklab_core::spec::Goal;
 /// The number of times that each server's timers fire.
 const MAX_ROUNDS: usize = 12;
 
-/// The number of messages after which a cluster is taken never to come to rest.
+/// The number of deliveries after which the cluster is assumed never to become idle.
 const MAX_DELIVERIES: usize = 200;
 
 /// The number of timeouts in which a client must find the leader.
@@ -39,7 +39,7 @@ struct Path<'a> {
     has_grant: bool,
 }
 
-/// Returns `None` if it finds no way to a grant.
+/// Finds the steps that lead to a first grant. Returns `None` if it finds none.
 pub(super) fn start_of(config: &ModelConfig<Erased>) -> Option<Start> {
     let model = &LockModel::reduced(config.clone(), Reductions::NONE);
     let servers = config.setting.protocol.servers();

@@ -72,7 +72,8 @@ impl Combination {
         self.0 >= COMBINATIONS
     }
 
-    /// Returns a value as it is written in a scenario file. Of a time, it matters only whether it is zero.
+    /// Returns a value as it is written in a scenario file. All durations except zero are equivalent
+    /// in an untimed model.
     fn value(&self, draw: &Draw) -> Option<&'static str> {
         match draw.from {
             DrawnValues::PATIENCE if self.never_waits() => Some("0s"),
@@ -87,7 +88,7 @@ impl Combination {
         }
     }
 
-    /// Returns `None` if the settings do not go together, or leave nothing to check.
+    /// Returns `None` if the settings are incompatible, or leave nothing to check.
     fn model(&self, lock: &Description, size: ModelSize) -> Option<ModelConfig<Erased>> {
         let mut settings = Vec::new();
         let mut names = Vec::new();

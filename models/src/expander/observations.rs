@@ -8,8 +8,8 @@ use crate::timing::Timing;
 use locklab_core::contract::{Observation, Protocol, ServerStates, Servers};
 use locklab_core::id::{NodeId, ServerId};
 
-/// Everything that an observation depends on: the observer before it and the transition, and the
-/// other servers, if there are others.
+/// The inputs of an observation: the previous observer state and the transition, packed into one
+/// number, and the states of any other servers.
 pub(super) type ObservationKey = (u64, u32);
 
 /// The states of the servers, borrowed from their interned nodes.
@@ -26,8 +26,8 @@ impl<S> ServerStates<S> for BorrowedServers<'_, S> {
 }
 
 impl<P: Protocol, T: Timing<P>> Expander<P, T> {
-    /// The state of the observer after a step; `plain` if it does not matter what becomes of that
-    /// when nodes change places.
+    /// Returns the state of the observer after a step. With `plain`, its images under symmetry are
+    /// not computed.
     pub(crate) fn seen(
         &self,
         state: &SystemState<T::Slot>,
@@ -46,7 +46,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         }
     }
 
-    /// The same, computed.
+    /// Computes and interns the state of the observer after a step, bypassing the cache.
     pub(super) fn observed(&self, key: ObservationKey) -> (u32, GoalSet) {
         let (observer, goals) = self.observer(key, |_| {});
         (self.observers.intern(observer), goals)
@@ -57,7 +57,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         matches!(self.nodes[usize::from(self.get(transition).slot)], NodeId::Server(_))
     }
 
-    /// The key of an observation; `None` if there is nothing to see of a step.
+    /// Returns the key of an observation, or `None` if the step has no observable effect.
     fn observation_key(&self, state: &SystemState<T::Slot>, number: u32) -> Option<ObservationKey> {
         let transition = self.get(number);
         let slot = usize::from(transition.slot);

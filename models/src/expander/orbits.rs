@@ -112,7 +112,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         self.pair_messages(symmetry, &sent);
     }
 
-    /// Of the messages of one link each becomes that of the other link that was sent in its place.
+    /// Pairs the nth message sent on each link with the nth message sent on the corresponding link.
     fn pair_messages(&self, symmetry: &Symmetry, sent: &[&[u16]]) {
         for (place, message) in sent[0].iter().enumerate() {
             let link = self.ends(*message);
@@ -153,7 +153,8 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         }
     }
 
-    /// With a node, its armed timers: each becomes itself where nothing else is known or possible.
+    /// Records the images of a node and its armed timers. A timer without a known image maps to
+    /// itself if possible, and otherwise to any unpaired timer.
     fn pair_locals(&self, symmetry: &Symmetry, orbit: &[u32]) {
         if symmetry.state(&symmetry.locals, "node", orbit) {
             return;

@@ -20,7 +20,7 @@ use locklab_core::storage::{Storage, StorageMessage, StorageOperation, StorageRe
 /// How the storage would treat a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Status {
-    /// It would execute the request, and be done with its disk after this many effects.
+    /// It would execute the request, and finish its disk operations after this many effects.
     New {
         disk_effects: u8,
     },

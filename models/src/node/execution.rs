@@ -10,18 +10,18 @@ use locklab_core::system::{Buffers, NodeMachine, SystemEffect, SystemInput, Time
 /// The number of ticks without an effect that one step can skip.
 const MAX_IDLE_TICKS: usize = 1_000;
 
-/// A step with the answers that it got.
+/// A step executed with one combination of clock readings and random values.
 #[derive(Clone, Debug)]
 pub(crate) struct Execution<P: Protocol> {
     /// The node after it.
     pub(crate) part: NodeMachine<P>,
-    /// The effects, questions included.
+    /// The effects, including clock and random requests.
     pub(crate) effects: Vec<SystemEffect<P>>,
-    /// The answer to each draw, with the place of the question among the effects.
+    /// The index of each random request among the effects, and the value that it received.
     pub(crate) draws: Vec<(usize, u32)>,
-    /// The number of effects that were searched for questions.
+    /// The number of effects already scanned for clock and random requests.
     searched: usize,
-    /// The number of effects that were searched for timers of no length.
+    /// The number of effects already scanned for zero-length timers.
     fired: usize,
 }
 
@@ -34,7 +34,7 @@ impl<P: Protocol> Execution<P> {
 }
 
 impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
-    /// The step, once for each combination of answers to what the node asks in it.
+    /// Executes the step once for each combination of results of its clock and random requests.
     pub(crate) fn executions(
         &self,
         node: NodeId,
@@ -110,7 +110,8 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
         run
     }
 
-    /// The next timer that fires within this step, which is no longer armed then.
+    /// Disarms and returns the next zero-length timer, if the bounds make such timers fire within
+    /// the step.
     fn due(&self, run: &mut Execution<P>) -> Option<TimerOf<P>> {
         if !self.config.bounds.prompt {
             return None;

@@ -11,8 +11,8 @@ use locklab_core::id::NodeId;
 use locklab_core::model::{ModelConfig, PreludeStep};
 
 impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
-    /// All nodes started, servers first, as in the simulator. A node cannot die before it has
-    /// begun.
+    /// Returns the state after all nodes have started, servers first, as in the simulator. No node
+    /// crashes during its first start.
     pub(crate) fn started(&self) -> SystemState<T::Slot> {
         let ModelConfig { setting, watch, .. } = self.configuration();
         let observer = ObserverState::new(&setting.protocol, watch);
@@ -34,7 +34,8 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         self.after_prelude(None).1
     }
 
-    /// The state after the prelude, and how it came to that; with nodes that have changed places.
+    /// Returns the state after the prelude, and the actions that lead to it. If `places` is given,
+    /// the prelude's nodes are permuted by it.
     ///
     /// # Panics
     ///
@@ -105,7 +106,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         }
     }
 
-    /// The whole step that this cause leads to.
+    /// Returns the first action for this cause, which is not interrupted by a crash.
     fn whole(&self, state: &SystemState<T::Slot>, slot: usize, cause: StepCause) -> SystemAction {
         let ways = self.expander().bare(slot, state.nodes[slot], cause);
         let transition = ways.first().copied();

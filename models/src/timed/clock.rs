@@ -11,12 +11,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-/// The reading of every clock, whenever a node asks.
+/// The value that every clock reading returns.
 pub(crate) const ALWAYS: Reading = Reading(0);
 
-/// Time that passes, within bounds.
+/// The timing of the timed model, with bounded drift, pauses and delays.
 pub struct Timed<P: Protocol> {
-    /// The protocol, by name.
+    /// The name of the protocol.
     pub(super) protocol: &'static str,
     /// The bounds of clocks, pauses and delays.
     pub(super) times: TimeBounds,
@@ -30,10 +30,9 @@ impl<P: Protocol> fmt::Debug for Timed<P> {
     }
 }
 
-/// A pause of a node, if there is one.
+/// Whether a node is paused.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 enum Pause {
-    /// It runs.
     #[default]
     Running,
     /// The node is paused, for at most this many more half ticks.
@@ -42,10 +41,10 @@ enum Pause {
     Resumed,
 }
 
-/// The state of a node besides its machine and the timers that may fire at any moment.
+/// The timing state of a node: its measured timers, and whether it is paused.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct NodeClock<T: Ord> {
-    /// The timers that run and are measured.
+    /// The armed timers that are measured.
     measured: BTreeMap<T, Window>,
     pause: Pause,
 }

@@ -9,8 +9,8 @@ use locklab_core::model::{Bounds, ModelConfig, TimeBounds, TimedConfig};
 pub type TimedModel<P> = StateSpace<P, Timed<P>>;
 
 impl<P: Protocol> TimedModel<P> {
-    /// A model of this configuration. Clocks show the same whenever a node reads one, and timers of
-    /// servers have no bound but time.
+    /// Creates a model of this configuration. All clock readings return the same value, and server
+    /// timers are limited only by time, not by a count.
     ///
     /// # Panics
     ///

@@ -9,7 +9,7 @@ use std::time::Duration;
 /// One step of a story, and its time.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TimedStep {
-    /// The time since the beginning, by a true clock.
+    /// The real time since the start of the run.
     pub at: Duration,
     /// The step.
     pub step: StoryStep,

@@ -5,17 +5,16 @@ use locklab_core::contract::Span;
 use locklab_core::model::TimeBounds;
 use locklab_core::time::nanos;
 
-/// The time in which something happens: how soon it may, and how soon it must, in half ticks from
-/// now on.
+/// The earliest and latest time at which a timer fires, in half ticks from now.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct Window {
     pub(crate) earliest: u16,
-    /// [`NEVER`], if it need not happen.
+    /// [`NEVER`] if the timer need not fire.
     pub(crate) latest: u16,
 }
 
 impl Window {
-    /// Half a tick later.
+    /// Returns the window half a tick later.
     pub(crate) fn sooner(self) -> Self {
         Self { earliest: self.earliest.saturating_sub(1), latest: sooner(self.latest) }
     }
@@ -25,11 +24,11 @@ fn half(times: &TimeBounds) -> u128 {
     u128::from(nanos(times.tick) / 2)
 }
 
-/// The window of a timer that runs for as long as this by a clock of its node.
+/// Returns the window of a timer that lasts for `span` on its node's clock.
 ///
 /// # Panics
 ///
-/// If that is more half ticks than a state has room for: the tick is too short.
+/// Panics if the tick is so short that the number of half ticks does not fit in a state.
 pub(crate) fn window(times: &TimeBounds, span: Span, must: bool) -> Window {
     let rate = u128::from(times.rate_percent);
     let shortest = u128::from(nanos(span.shortest)) * 100;
@@ -71,7 +70,7 @@ mod tests {
 
     #[test]
     fn a_window_is_rounded_outwards() {
-        // 10 s come to 8 s on the fastest clock, and to 13.33 s on the slowest.
+        // A 10 s timer takes 8 s on the fastest clock, and 13.33 s on the slowest.
         let slow = window(&times(25), Duration::from_secs(10).into(), true);
         assert_eq!(slow, Window { earliest: 16, latest: 27 });
         let odd = window(&times(0), Duration::from_millis(7_998).into(), true);

@@ -44,7 +44,8 @@ const WEIGHTS: [(Kind, [u64; 3]); 11] = [
     (Kind::ServerCrash, [1, 30, 100]),
 ];
 
-/// One walk in this many is uniform, which suits a model that starts just before its crisis.
+/// One walk in this many is uniform, which suits a model whose prelude ends just before the
+/// critical steps.
 const UNIFORM: u64 = 4;
 
 /// The random choices of one walk.

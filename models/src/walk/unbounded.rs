@@ -19,7 +19,7 @@ use locklab_core::system::SystemTimer;
 /// The numbers of steps for which an isolation can last; 0 for a walk without any.
 const ISOLATION_STEPS: [u64; 4] = [0, 25, 60, 120];
 
-/// The weights of which each walk gives one to each timer of the lock.
+/// The possible weights of a timer. Each walk assigns one to each of the lock's timers.
 const TIMER_WEIGHTS: [u64; 3] = [1, 4, 16];
 
 type State<P> = SystemState<<Untimed as Timing<P>>::Slot>;

@@ -1,6 +1,5 @@
-//! Tests of the tests: what is broken on purpose must be found, by each guarantee and by each kind
-//! of move. A property that is made to hold always, or a transition that is made to do nothing,
-//! turns one of these red.
+//! Tests that the model checker finds deliberate bugs, for each guarantee and each kind of step.
+//! One of them fails if a property always holds or a transition has no effect.
 
 mod counter;
 
@@ -25,7 +24,7 @@ fn checked(configuration: &ModelConfig<Erased>) -> CheckReport {
     configuration.check(LIMITS, &mut |_| true)
 }
 
-/// The story of a break; none if there is no break in any run.
+/// Returns the counterexample to a guarantee, or `None` if it holds in every run.
 fn break_of(report: &CheckReport, guarantee: Guarantee) -> Option<Vec<String>> {
     let (_, finding) = report.outcomes.iter().find(|(other, _)| *other == guarantee)?;
     match finding {
@@ -38,9 +37,9 @@ fn break_of(report: &CheckReport, guarantee: Guarantee) -> Option<Vec<String>> {
     }
 }
 
-/// A lock that everybody gets, with the same token.
+/// The lock is granted to every client, with the same token.
 #[test]
-fn every_guarantee_that_is_watched_breaks_where_it_should() {
+fn a_broken_lock_violates_every_watched_guarantee() {
     let mut configuration = counter(Keeps::Always1, Bounds::default());
     configuration.watch = vec![
         Guarantee::GrantExclusion,
@@ -78,9 +77,9 @@ fn has(story: Option<Vec<String>>, what: &str) -> bool {
     story.is_some_and(|story| story.iter().any(|step| step.contains(what)))
 }
 
-/// A number that is only in memory is lost with the process, and the one that follows begins anew.
+/// A counter that is only in memory restarts from zero after a crash.
 #[test]
-fn crashes_and_restarts_break_what_forgets() {
+fn a_restart_violates_token_order_if_the_counter_is_not_persisted() {
     let crash = Bounds { crashes: 1, crashing: CrashingNodes::Servers, ..Bounds::default() };
     let story = token_order(Keeps::Nothing, crash);
     assert!(has(story.clone(), "crashes") && has(story, "restarts"));
@@ -89,16 +88,16 @@ fn crashes_and_restarts_break_what_forgets() {
 }
 
 #[test]
-fn power_failures_break_what_does_not_sync() {
+fn a_power_failure_violates_token_order_if_the_counter_is_not_synced() {
     let crash = Bounds { crashes: 1, crashing: CrashingNodes::Servers, ..Bounds::default() };
     let power = Bounds { power_failures: 1, ..crash };
     assert!(has(token_order(Keeps::Unsynced, power), "loses power"));
     assert_eq!(token_order(Keeps::Synced, power), None);
 }
 
-/// The process can die between two effects of one step: before it has synced what it says next.
+/// For example, a server can crash after a write but before its sync and its reply.
 #[test]
-fn a_crash_falls_between_two_effects() {
+fn a_crash_can_occur_between_two_effects() {
     let crash = Bounds { crashes: 1, crashing: CrashingNodes::Servers, ..Bounds::default() };
     let model = LockModel::new(counter(Keeps::Synced, crash));
     let mut torn = false;
@@ -117,17 +116,17 @@ fn a_crash_falls_between_two_effects() {
     assert!(torn);
 }
 
-/// A client that takes every answer that comes takes one twice.
+/// The client accepts every reply, so it accepts a duplicate as a second grant.
 #[test]
-fn duplicates_break_what_counts_messages() {
+fn a_duplicate_violates_token_order_if_messages_are_not_deduplicated() {
     let twice = Bounds { duplicates: 1, ..Bounds::default() };
     assert!(has(token_order(Keeps::Synced, twice), "a duplicate remains in flight"));
     assert_eq!(token_order(Keeps::Synced, Bounds::default()), None);
 }
 
-/// A loss adds no break, so it is counted: each message may be lost once.
+/// Message loss causes no new violation here, so the test compares state counts.
 #[test]
-fn losses_add_states_that_have_lost_a_message() {
+fn allowing_message_loss_adds_states() {
     let unique = |drops| {
         let bounds = Bounds { drops, ..Bounds::default() };
         let mut configuration = counter(Keeps::Synced, bounds);
@@ -137,7 +136,7 @@ fn losses_add_states_that_have_lost_a_message() {
     assert!(unique(1) > unique(0));
 }
 
-/// Nothing moves where nobody asks, and the report says that nothing was looked at.
+/// No client may request the lock, so every guarantee is reported as not exercised.
 #[test]
 fn a_search_in_which_nothing_happens_does_not_pass() {
     let mut configuration = counter(Keeps::Always1, Bounds::default());
@@ -149,9 +148,9 @@ fn a_search_in_which_nothing_happens_does_not_pass() {
     }
 }
 
-/// Where one client is alone nobody is there to exclude: that no run breaks it shows nothing.
+/// A single client cannot violate `fenced-writes`, so the absence of a violation proves nothing.
 #[test]
-fn what_nobody_could_break_is_not_exercised() {
+fn fenced_writes_is_not_exercised_with_one_client() {
     let outcomes = |clients| {
         let mut configuration = counter(Keeps::Synced, Bounds::default());
         configuration.setting.clients = clients;

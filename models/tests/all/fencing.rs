@@ -1,4 +1,5 @@
-//! The fencing theorem on the real storage and application, and its tie to the SMT proof.
+//! Checks the fencing theorem on the real storage and application, and that their steps match the
+//! SMT proof.
 
 mod smt;
 
@@ -87,7 +88,7 @@ fn the_code_satisfies_the_invariant_and_the_transition_relation_of_the_proof() {
 }
 
 #[test]
-fn code_without_a_premise_leaves_the_proof() {
+fn omitting_a_premise_violates_the_invariant_of_the_proof() {
     let proof = Proof::load();
     for (premise, weakened) in [
         (Premise::IncreasingTokens, "repeated-grant"),

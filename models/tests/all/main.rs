@@ -1,5 +1,6 @@
-//! Tests of this crate from the outside, in one program: to link one for each file takes longer than
-//! to compile it, and so the files share the cores. `cargo test --test all NAME` runs those of a file.
+//! The crate's integration tests. They form one binary, because linking each file separately takes
+//! longer than compiling it, and so that all tests run in parallel. `cargo test --test all NAME`
+//! runs the tests of one file.
 
 mod canaries;
 mod fencing;

@@ -15,7 +15,7 @@ pub(crate) fn report<P: Portable>(configuration: &ModelConfig<P>) -> CheckReport
     report
 }
 
-/// Each guarantee with the length of the shortest way to its break; 0 if it holds.
+/// Returns each guarantee with the length of its shortest counterexample, or 0 if it holds.
 pub(crate) fn verdicts(report: &CheckReport) -> Vec<(&'static str, usize)> {
     let length = |finding: &CheckOutcome| match finding {
         CheckOutcome::Exhausted { .. } => 0,
@@ -27,7 +27,8 @@ pub(crate) fn verdicts(report: &CheckReport) -> Vec<(&'static str, usize)> {
     findings.map(|(guarantee, finding)| (guarantee.name(), length(finding))).collect()
 }
 
-/// stateright's two checkers and the search of our own see the same states, and so many.
+/// Asserts that Locklab's search and stateright's two checkers each find `unique` states, and
+/// generate the same number.
 pub(crate) fn all_see<P: Portable>(
     configuration: &ModelConfig<P>,
     watch: &[Guarantee],
@@ -40,7 +41,7 @@ pub(crate) fn all_see<P: Portable>(
     let depth = LockModel::new(configuration).checker().threads(2).spawn_dfs().join();
     let counts = (own.unique, breadth.unique_state_count(), depth.unique_state_count());
     assert_eq!(counts, (unique, unique, unique));
-    // stateright counts the first state as one that was made.
+    // stateright counts the initial state as generated.
     let made = (own.generated + 1, breadth.state_count(), depth.state_count());
     assert!(made.0 == made.1 && made.1 == made.2, "{made:?}");
 }

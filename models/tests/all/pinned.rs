@@ -20,7 +20,7 @@ fn reason(report: &CheckReport, guarantee: Guarantee) -> &str {
     }
 }
 
-/// The moments of a story that matter, in short words.
+/// Summarises the grants, expiries, checks, reads and writes in a counterexample.
 fn moments(report: &CheckReport, guarantee: Guarantee) -> Vec<String> {
     let finding = report.outcomes.iter().find(|(other, _)| *other == guarantee);
     let Some((_, CheckOutcome::Broken { story, .. })) = finding else {
@@ -64,7 +64,7 @@ fn ttl_without_a_fence_loses_an_update() {
     all_see(&configuration, &SAFE, 3138);
 }
 
-/// The holder stands still between two moves of its own, for longer than its lease.
+/// The holder pauses between two of its steps, for longer than its lease.
 #[test]
 fn ttl_is_not_exclusive_when_its_holder_pauses() {
     let report = report(&locks::ttl::models::ttl(2, 1, Fencing::ReadsAndWrites));
@@ -78,7 +78,7 @@ fn ttl_is_not_exclusive_when_its_holder_pauses() {
     );
 }
 
-/// Incident I13, in its other shape: both have read before the old holder's write lands.
+/// Both clients read before the old holder's write arrives.
 #[test]
 fn ttl_with_a_fence_for_writes_only_loses_an_update() {
     let configuration = locks::ttl::models::ttl(2, 1, Fencing::Writes);
@@ -100,7 +100,7 @@ fn ttl_with_a_fence_for_writes_only_loses_an_update() {
 }
 
 #[test]
-fn ttl_with_a_fence_for_reads_and_writes_loses_none() {
+fn ttl_with_fenced_reads_and_writes_loses_no_update() {
     let mut configuration = locks::ttl::models::ttl(2, 1, Fencing::ReadsAndWrites);
     configuration.goals.extend([Goal::StaleRejected, Goal::StaleWriteRejected]);
     let report = report(&configuration);

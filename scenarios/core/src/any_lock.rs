@@ -49,7 +49,7 @@ pub trait AnyLock: Debug + Send + Sync {
     /// Runs the scenario once. The same seed gives the same run.
     fn run(&self, scenario: &Scenario, seed: u64, record: Recording<'_>) -> RunOutcome;
 
-    /// As [`run`](Self::run), and records what chance decided.
+    /// Like [`run`](Self::run), but also records the random decisions.
     fn write_down(
         &self,
         scenario: &Scenario,
@@ -166,7 +166,7 @@ impl<P: Protocol> AnyLock for P {
     }
 }
 
-/// Which locks a scenario is for.
+/// Checks whether a scenario applies to a lock.
 impl Scenario {
     /// Returns true if the scenario applies to this lock.
     pub fn is_for(&self, lock: &dyn AnyLock) -> bool {

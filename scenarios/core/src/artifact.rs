@@ -172,7 +172,7 @@ impl Artifact {
         if let Some(programs) = entry.build(&self.scenario).programs() {
             write(folder, programs::FILE, |to| pretty(to, &programs))?;
         }
-        // The last: a folder with it is whole.
+        // This file is written last, so its presence shows that the artifact is complete.
         write(folder, "finding.json", |to| pretty(to, &self.finding))
     }
 }
@@ -209,7 +209,7 @@ fn read_json<T: serde::de::DeserializeOwned>(folder: &Path, name: &str) -> Resul
     serde_json::from_slice(&text).map_err(|error| format!("`{path}`: {error}"))
 }
 
-/// Writes a file whole or not at all.
+/// Writes a file atomically.
 fn write(
     folder: &Path,
     name: &str,

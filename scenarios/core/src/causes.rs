@@ -1,11 +1,11 @@
-//! One list of guarantees: each name of `locklab test` is a [`Guarantee`], or a cause of its
-//! violation that can be told from the calls of a library.
+//! Maps the properties of `locklab test` to guarantees. Each property is either a [`Guarantee`], or
+//! a cause of its violation that can be detected from a library's calls.
 
 use crate::test_report::Property;
 use locklab_protocols::contract::Guarantee;
 use std::fmt;
 
-/// The names of `locklab test`.
+/// The properties that `locklab test` checks.
 const PROPERTIES: [Property; 11] = [
     Property::MutualExclusion,
     Property::LossReported,
@@ -59,7 +59,7 @@ impl GuaranteeName {
         }
     }
 
-    /// Returns true if a violation of this property violates it.
+    /// Returns true if a violation of `property` is also a violation of this guarantee or part.
     pub fn covers(self, property: Property) -> bool {
         match self {
             Self::Whole(guarantee) => guarantee_of(property) == guarantee,
@@ -72,13 +72,13 @@ impl GuaranteeName {
         PROPERTIES.into_iter().any(|property| self.covers(property))
     }
 
-    /// Returns true if a scenario checks it, as its guarantee. No scenario checks the order of
-    /// grants: `progress` holds as long as no waiter starves.
+    /// Returns true if scenarios check it, or the guarantee that it is part of. No scenario checks
+    /// the order of grants: `progress` holds as long as no waiter starves.
     pub fn is_checked_by_scenarios(self) -> bool {
         self != Self::Part(Property::Fairness)
     }
 
-    /// What it guarantees.
+    /// Returns a description of the guarantee or part.
     pub fn about(self) -> String {
         match self {
             Self::Whole(it) => {

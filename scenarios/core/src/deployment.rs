@@ -32,7 +32,7 @@ impl From<OwnNumbers> for Deployment {
 }
 
 impl Deployment {
-    /// Edits a file, or the default system.
+    /// Creates a deployment by applying the options to a system file, or to the default system.
     ///
     /// # Errors
     ///
@@ -52,17 +52,18 @@ impl Deployment {
         *self == Self::default()
     }
 
-    /// Returns true if it has more than its [numbers](Self::numbers).
+    /// Returns true if it has a system file or a network, in addition to its
+    /// [overrides](Self::numbers).
     pub fn has_environment(&self) -> bool {
         self.file.is_some() || self.network.is_some()
     }
 
-    /// The file.
+    /// Returns the system file, if any.
     pub fn file(&self) -> Option<&Arc<SystemFile>> {
         self.file.as_ref()
     }
 
-    /// The numbers that were given as options.
+    /// Returns the overrides that were given as options.
     pub fn numbers(&self) -> &OwnNumbers {
         &self.numbers
     }

@@ -29,7 +29,8 @@ pub struct Divergence {
 }
 
 impl Divergence {
-    /// Repeats a run with a restart of all servers, and so with two elections in a cluster.
+    /// Checks that a lock's runs are deterministic. The test scenario restarts all servers, so that
+    /// a cluster holds two elections.
     pub fn of_lock(entry: &RegisteredLock) -> Option<Self> {
         let period = Duration::from_secs(5);
         let scenario = Scenario::new("repeated")
@@ -42,7 +43,7 @@ impl Divergence {
         (0..REPEATS).find_map(|_| Self::of_run(hash, &run))
     }
 
-    /// Repeats a run that had this hash.
+    /// Repeats a run, and returns the divergence if its hash differs from `hash`.
     fn of_run(hash: u64, run: Run<'_>) -> Option<Self> {
         if run(Recording::Nothing).hash == hash || runs_are_stopped() {
             return None;
@@ -63,7 +64,7 @@ fn events(run: Run<'_>) -> Vec<TraceEntry> {
     events
 }
 
-/// If a run fails and does not repeat, says so in the reason of each failure.
+/// If a run fails and is not reproducible, adds a note to the reason for each failure.
 pub(crate) fn mark_unless_repeatable(
     outcome: &mut RunOutcome,
     promised: impl FnOnce() -> Vec<Guarantee>,

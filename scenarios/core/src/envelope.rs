@@ -37,8 +37,8 @@ use locklab_protocols::contract::Guarantee;
 pub enum PromiseExtent {
     /// It is promised up to this magnitude.
     UpTo(u64),
-    /// It is not promised even without the fault. Has the violated assumption, if there is a
-    /// promise.
+    /// It is not promised even without the fault. Contains the violated assumption, if the lock has
+    /// a promise for the guarantee.
     Not(Option<String>),
 }
 

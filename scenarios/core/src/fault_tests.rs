@@ -181,7 +181,7 @@ impl FaultTests {
         let trials = locks.map(|lock| {
             let share = if lock.is_own() { cluster::seed_share(&scenario.name) } else { 1 };
             let seeds = self.seeds.div_ceil(share);
-            // nextest takes a test for passed unless the list already says that it is ignored.
+            // nextest reports a test as passed unless the listing already marks it as ignored.
             let is_ignored = is_listing && exercises_nothing(scenario, lock, seeds);
             trial(Arc::clone(scenario), lock.clone(), seeds).with_ignored_flag(is_ignored)
         });
@@ -243,7 +243,7 @@ fn why_no_progress(lock: &RegisteredLock) -> Option<String> {
     Some(format!("its default promise assumes that {assumption}; {remedy}"))
 }
 
-/// The scenario files of a folder, by name.
+/// Returns the scenario files in a directory, sorted by name.
 fn files(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
     let paths = fs::read_dir(folder)?.map(|entry| Ok(entry?.path()));
     let mut paths: Vec<PathBuf> = paths.collect::<std::io::Result<_>>()?;
@@ -256,7 +256,7 @@ fn name_of(path: &Path) -> String {
     test_name(&path.file_stem().unwrap_or_default().to_string_lossy())
 }
 
-/// A name as that of a test: `gc_pause_past_lease`.
+/// Converts a name to a test name, such as `gc_pause_past_lease`.
 fn test_name(name: &str) -> String {
     name.replace('-', "_")
 }
@@ -277,7 +277,7 @@ fn why_for_none(scenario: &Scenario, locks: &Registry) -> String {
 fn command(test: &str) -> String {
     let program = env::args().next().unwrap_or_default();
     let stem = Path::new(&program).file_stem().unwrap_or_default().to_string_lossy().into_owned();
-    // Cargo puts a hash behind the name.
+    // Cargo appends a hash to the name of a test binary.
     let target = stem.rsplit_once('-').map_or(stem.as_str(), |(name, _)| name);
     format!("cargo test --test {target} -- --exact {test}")
 }

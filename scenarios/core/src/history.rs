@@ -56,7 +56,7 @@ mod tests {
 {"client":7,"lock":3,"action":"release","called":5,"returned":6,"outcome":"ok"}"#;
 
     #[test]
-    fn a_release_may_be_called_at_the_moment_of_the_grant() {
+    fn a_release_may_have_the_same_timestamp_as_its_grant() {
         let coarse = r#"{"client":1,"lock":1,"action":"acquire","called":1,"returned":2,"outcome":"ok"}
 {"client":1,"lock":1,"action":"release","called":2,"returned":3,"outcome":"ok"}
 {"client":2,"lock":1,"action":"acquire","called":4,"returned":4,"outcome":"ok"}
@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn two_holders_are_seen_in_a_mutex_and_allowed_in_a_semaphore() {
+    fn two_holders_violate_a_mutex_but_not_a_semaphore() {
         let history = read_json_lines(OVERLAP).expect("a history");
         let verdict = |kind: &str| {
             let outcome = judged(&history, kind.parse().expect("a kind"), Verdict::Held);

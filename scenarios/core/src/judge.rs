@@ -78,8 +78,7 @@ pub struct Cell {
 }
 
 impl Cell {
-    /// Returns true if more runs could not change the verdict, or would only confirm it: it is as
-    /// expected, and no run was inconclusive.
+    /// Returns true if the verdict is as expected and no run was inconclusive.
     pub fn is_clear(&self) -> bool {
         self.unknown_runs == 0 && self.assessment.is_fine()
     }
@@ -145,7 +144,8 @@ pub fn judge(expectations: &Expectations, totals: &Totals) -> Vec<Cell> {
     cells.collect()
 }
 
-/// The cell of a guarantee of which the runs say this; no run reached the `missed` goals.
+/// Builds the cell of a guarantee from its verdict counts. `missed` lists the goals that no run
+/// reached.
 fn cell(
     expectations: &Expectations,
     guarantee: Guarantee,

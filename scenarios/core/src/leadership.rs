@@ -55,7 +55,7 @@ impl Office {
 }
 
 /// Returns the longest time without a working leader after the first election of a run, or the
-/// whole run if nobody is elected.
+/// length of the run if no client is elected.
 pub fn longest_gap(lock: &dyn AnyLock, scenario: &Scenario, seed: u64) -> Duration {
     let mut offices: BTreeMap<LockId, Office> = BTreeMap::new();
     let mut listen = |entry: TraceEntry| {

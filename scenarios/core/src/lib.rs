@@ -40,7 +40,7 @@ pub mod validation;
 
 pub use locklab_host::declaration;
 
-/// The version of proptest that [`search::plans`] is a strategy of.
+/// The version of proptest that [`search::plans`] uses.
 pub use proptest;
 
 /// The simulator, for inspecting the outcomes of runs.

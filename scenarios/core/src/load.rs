@@ -22,64 +22,66 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
-/// One load, and what a lock made of it. Times are simulated.
+/// The results for one request rate. Times are simulated.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LoadPoint {
-    /// The number of sections that arrive in a second, at all clients together.
+    /// The number of critical sections that arrive per second, over all clients.
     pub offered: u32,
-    /// The number of locks that were granted in a second, in thousandths.
+    /// The number of grants per second, in thousandths.
     pub served_milli: u64,
-    /// The share of the sections that arrived which were granted their lock before the end, in thousandths.
+    /// The share of arrivals that were granted the lock before the run ended, in thousandths.
     pub served_permille: u64,
-    /// The time from the arrival of a section to its grant, but for the [beginning](locklab_sim::measures::Measures::settled_latencies);
-    /// of those that still waited at the end, as long as they had waited. `None` if none arrived.
+    /// The time from an arrival to its grant, excluding the
+    /// [start of the run](locklab_sim::measures::Measures::settled_latencies). A request that is
+    /// still waiting at the end counts with its wait so far. `None` if nothing arrived.
     pub latency: Option<LoadLatency>,
-    /// The time from giving a lock back to the answer. `None` if no answer came.
+    /// The time from a release to its reply; `None` if no reply arrived.
     pub release: Option<LoadLatency>,
-    /// True if a run ended before its time, because its budget of events or of memory was used up.
+    /// True if a run ended early because it reached its event or memory limit.
     pub is_cut: bool,
-    /// The part of the time in which the busiest server was busy, in thousandths.
+    /// The utilisation of the busiest server, in thousandths.
     pub busy_permille: u64,
-    /// The same for each whole second, from the first one on.
+    /// The results for each complete second after the cluster's startup.
     pub seconds: Vec<SecondUnderLoad>,
 }
 
-/// Quantiles of latencies, to a thirty-second.
+/// Latency quantiles, with a relative precision of 1/32.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LoadLatency {
-    /// Half of them are no longer.
+    /// The median.
     pub p50: Duration,
-    /// 99 of a hundred are no longer.
+    /// The 99th percentile.
     pub p99: Duration,
-    /// 999 of a thousand are no longer.
+    /// The 99.9th percentile.
     pub p999: Duration,
 }
 
-/// The loads that a lock was put under, and what came of them.
+/// The results of a lock at a series of request rates.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LoadCurve {
-    /// Every load, from the lightest on.
+    /// The results, in order of increasing rate.
     pub points: Vec<LoadPoint>,
-    /// The heaviest load that it kept up with; `None` if it was none.
+    /// The highest rate that the lock sustained; `None` if it sustained none.
     pub knee: Option<u32>,
 }
 
-/// So many times as long as under the lightest load the 99th percentile may take while a lock keeps up.
+/// A rate is sustained only if its p99 latency is at most this multiple of the p99 latency at the
+/// lowest rate.
 const TIMES_AS_LONG: u32 = 10;
 
-/// So many thousandths of the sections that arrive a lock serves before the end while it keeps up: some have only
-/// just arrived.
+/// A rate is sustained only if this share of arrivals is served, in thousandths. It is below 1000
+/// because some requests arrive just before the run ends.
 const LEAST_SERVED: u64 = 950;
 
-/// So many sections each client has, at the least, before a run ends.
+/// A run is long enough for each client to expect at least this many critical sections.
 const SECTIONS: u32 = 5;
 
-/// The heaviest load that is tried.
+/// The highest rate that is tried.
 const MOST: u32 = 1 << 17;
 
-/// The usual situation: many clients and more locks, so that hardly anybody waits for another client, in one
-/// zone; and servers that need a tenth of a millisecond for each message and one for a sync. The storage needs no time: it
-/// is not what is measured.
+/// Returns the default load scenario. It has many clients in one zone and far more locks, so
+/// contention is rare. Servers take 0.1 ms per message and 1 ms per sync. The storage takes no
+/// time, because it is not being measured.
 pub fn usual_scenario() -> Scenario {
     let at_once = Duration::ZERO.into();
     let workload = Workload { locks: 10_000, hold: at_once, ..Workload::default() };
@@ -96,13 +98,13 @@ pub fn usual_scenario() -> Scenario {
         .progress_within(Duration::from_secs(1))
 }
 
-/// One of so many groups of servers that know nothing of each other, among which the locks are divided: the clients
-/// and the locks that it has to do with. A client that deals with all groups is as many clients as there are groups,
-/// each of which wants less.
+/// Returns the scenario for one of `groups` independent server groups, with its share of the
+/// clients and locks. A client that uses all groups is modelled as one client per group, each with
+/// a lower rate.
 ///
 /// # Errors
 ///
-/// If there are fewer locks than groups: a lock is not divided.
+/// Fails if there are fewer locks than groups, because a lock cannot be split.
 pub fn one_of_groups(scenario: &Scenario, groups: u32) -> Result<Scenario, String> {
     if scenario.workload.locks < groups {
         let (name, locks) = (&scenario.name, scenario.workload.locks);
@@ -116,7 +118,8 @@ pub fn one_of_groups(scenario: &Scenario, groups: u32) -> Result<Scenario, Strin
     Ok(Scenario { clients, workload, ..scenario.clone() })
 }
 
-/// The scenario with so many sections in a second, at all clients together, for as long as each needs for a few of them.
+/// Returns the scenario without faults and with `offered` arrivals per second over all clients. It
+/// is extended if necessary, so that each client runs several critical sections.
 pub fn with_load(scenario: &Scenario, offered: u32) -> Scenario {
     let clients = u32::try_from(scenario.clients).unwrap_or(u32::MAX);
     let interval = Duration::from_secs(clients.into()) / offered.max(1);
@@ -126,7 +129,7 @@ pub fn with_load(scenario: &Scenario, offered: u32) -> Scenario {
 }
 
 impl LoadPoint {
-    /// Puts a lock under a load, on these seeds; `None` if runs were stopped meanwhile.
+    /// Measures a lock at one rate, on these seeds. Returns `None` if runs were stopped meanwhile.
     pub fn of(
         entry: &RegisteredLock,
         scenario: &Scenario,
@@ -161,7 +164,7 @@ impl LoadPoint {
             let (served, unserved) =
                 (&outcome.measures.settled_latencies, &outcome.measures.unserved);
             grants += outcome.measures.served_arrivals;
-            // Without those that are never served, the worst lock would look quick.
+            // Include requests that were never served, or else the worst lock would appear fast.
             for (latency, count) in served.by_length().into_iter().chain(unserved.by_length()) {
                 *latencies.entry(latency).or_default() += count;
             }
@@ -191,7 +194,8 @@ impl LoadPoint {
         }
     }
 
-    /// Returns true if the lock serves what is asked of it, and about as quickly as under this lightest load.
+    /// Returns true if the lock serves nearly all requests, with a latency comparable to its
+    /// latency at the lowest rate.
     fn keeps_up(&self, lightest: &Self) -> bool {
         let serves = self.served_permille >= LEAST_SERVED;
         let is_quick = self
@@ -203,14 +207,14 @@ impl LoadPoint {
 }
 
 impl LoadLatency {
-    /// Returns the quantiles of durations, which are counted by nanoseconds; `None` of none.
+    /// Returns the quantiles of a histogram keyed by nanoseconds, or `None` if it is empty.
     fn of(counted: &BTreeMap<u64, u64>) -> Option<Self> {
         let at = |permille: u64| quantile(counted, permille);
         Some(Self { p50: at(500)?, p99: at(990)?, p999: at(999)? })
     }
 }
 
-/// The smallest duration that so many thousandths of these do not exceed, which are counted by nanoseconds.
+/// Returns a quantile, given in thousandths, of a histogram keyed by nanoseconds.
 fn quantile(counted: &BTreeMap<u64, u64>, permille: u64) -> Option<Duration> {
     let total: u64 = counted.values().sum();
     let rank = (u128::from(total) * u128::from(permille)).div_ceil(1000);
@@ -223,7 +227,7 @@ fn quantile(counted: &BTreeMap<u64, u64>, permille: u64) -> Option<Duration> {
 }
 
 impl LoadCurve {
-    /// Returns the same for so many such groups of servers together.
+    /// Scales the curve of one server group to `groups` identical groups.
     #[must_use]
     pub fn times(self, groups: u32) -> Self {
         Self {
@@ -232,8 +236,9 @@ impl LoadCurve {
         }
     }
 
-    /// Doubles the load from `lightest` on until a lock no longer keeps up, and then looks for the knee between
-    /// the last two loads. `point` puts the lock under a load; `None` from it ends everything.
+    /// Doubles the rate, starting at `lightest`, until the lock cannot sustain it, and then bisects
+    /// the last two rates to find the knee. `point` measures one rate, and cancels the search by
+    /// returning `None`.
     pub fn find(lightest: u32, mut point: impl FnMut(u32) -> Option<LoadPoint>) -> Option<Self> {
         let first = point(lightest)?;
         let mut points = vec![first.clone()];
@@ -271,7 +276,8 @@ impl LoadCurve {
 mod tests {
     use super::*;
 
-    /// A lock that serves so many a second, after a millisecond, and after a minute if more are asked of it.
+    /// A fake lock whose latency is 1 ms up to `capacity` requests per second, and one minute above
+    /// it.
     fn up_to(capacity: u32) -> impl Fn(u32) -> Option<LoadPoint> {
         move |offered| {
             let time = Duration::from_millis(if offered > capacity { 60_000 } else { 1 });
@@ -289,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn the_knee_is_found_to_an_eighth() {
+    fn the_knee_is_within_an_eighth_of_the_capacity() {
         let curve = LoadCurve::find(10, up_to(1_000)).expect("nothing stops it");
         let knee = curve.knee.expect("it serves some");
         assert!((888..=1_000).contains(&knee), "{knee}");
@@ -298,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_that_serves_nobody_has_no_knee_and_one_without_end_the_last() {
+    fn zero_capacity_has_no_knee_and_unlimited_capacity_reaches_the_highest_rate() {
         assert_eq!(LoadCurve::find(10, up_to(0)).and_then(|curve| curve.knee), None);
         let curve = LoadCurve::find(10, up_to(u32::MAX)).expect("nothing stops it");
         assert_eq!(curve.knee, Some(MOST));
@@ -306,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn a_group_has_its_part_of_clients_and_locks() {
+    fn clients_and_locks_are_divided_among_groups() {
         let whole = usual_scenario();
         let group = one_of_groups(&whole, 16).expect("there are more locks");
         assert_eq!((group.clients, group.workload.locks), (13, 625));
@@ -316,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn an_interval_is_that_of_one_client() {
+    fn the_arrival_interval_is_per_client() {
         let loaded = with_load(&Scenario::default().clients(50), 100);
         assert_eq!(loaded.workload.arrivals, Arrivals::Poisson(Duration::from_millis(500)));
     }

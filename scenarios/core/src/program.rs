@@ -18,7 +18,7 @@ static ARGUMENTS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
 static NAME: LazyLock<String> = LazyLock::new(|| {
     let called = env::args().next().unwrap_or_default();
     let path = Path::new(&called);
-    // A test is not called by anybody.
+    // Test binaries are in `deps`, and users do not invoke them by name.
     if folder(path) == "deps" { "locklab".to_owned() } else { stem(path) }
 });
 
@@ -73,12 +73,14 @@ fn folder(path: &Path) -> &OsStr {
     path.parent().and_then(Path::file_name).unwrap_or_default()
 }
 
-/// The same for a program that was called so, by cargo if there is a package.
+/// Returns the command for a program that was invoked as `called`. `package` is set if Cargo
+/// started it.
 fn called_by(called: &str, package: Option<&str>) -> String {
     let path = Path::new(called);
     let (name, folder) = (stem(path), folder(path));
     let Some(package) = package else { return called.to_owned() };
-    // What comes with Locklab is as quickly built for release; others may see no need for that.
+    // Locklab's own packages build as quickly in release mode. A user's package keeps the debug
+    // profile if it was started with it.
     let is_debug = path.ancestors().any(|path| path.ends_with("debug"));
     let run = if is_debug && !package.starts_with("locklab") {
         "cargo run"
@@ -97,7 +99,7 @@ mod tests {
     use super::called_by;
 
     #[test]
-    fn a_program_is_called_again_as_it_was_called() {
+    fn the_printed_command_matches_how_the_program_was_invoked() {
         assert_eq!(called_by("locklab", None), "locklab");
         assert_eq!(called_by("target/release/locklab", None), "target/release/locklab");
         let by_cargo = |path| called_by(path, Some("mine"));

@@ -123,7 +123,8 @@ pub fn strikes(fault: &Fault) -> Vec<&'static str> {
     parts.into_iter().filter(|(part, _)| reaches(fault, *part)).map(|(_, name)| name).collect()
 }
 
-/// Returns true if a lock can feel what an operator does: it then promises something only while nobody does it.
+/// Returns true if an operator's action can affect a lock, which is the case if one of its promises
+/// assumes that the action never happens.
 pub(crate) fn feels_operator(lock: &dyn AnyLock, act: OperatorAct) -> bool {
     let assumed = match act {
         OperatorAct::EndSession => Assumption::NoSessionEnded,
@@ -138,11 +139,11 @@ pub(crate) fn satisfies(assumption: Assumption, scenario: &Scenario) -> bool {
     keeps(assumption, scenario).is_ok()
 }
 
-/// Checks that the scenario keeps one assumption; if not, the error says what breaks it.
+/// Checks that the scenario satisfies one assumption. The error describes what violates it.
 fn keeps(assumption: Assumption, scenario: &Scenario) -> Result<(), String> {
     match assumption {
         Assumption::ClientPauseAtMost(most) => {
-            // Who works on after it was told does as much harm as who stands still and hears nothing.
+            // Working on after a loss notification is as harmful as a pause of the same length.
             let late = standstill(scenario, NodeKind::Clients) + scenario.workload.works_on;
             within(most, late, "a client may pause for")
         }
@@ -211,7 +212,8 @@ fn keeps(assumption: Assumption, scenario: &Scenario) -> Result<(), String> {
     }
 }
 
-/// A server that waits for its disk, or works on a message, stands still for everybody else.
+/// Checks the limit on server pauses. To other nodes, a server that is syncing or processing a
+/// message appears paused.
 fn server_pause(most: Duration, scenario: &Scenario) -> Result<(), String> {
     let busy = scenario.sync_time.max(scenario.service_time.most());
     within(most, standstill(scenario, NodeKind::Servers).max(busy), "a server may pause for")
@@ -228,7 +230,7 @@ fn within(most: Duration, found: Duration, what: &str) -> Result<(), String> {
     Err(format!("{what} {}", humantime::format_duration(found)))
 }
 
-/// No fault of the scenario is like this.
+/// Fails if any of the scenario's faults matches the predicate.
 fn none(scenario: &Scenario, like: impl Fn(&Fault) -> bool) -> Result<(), String> {
     match scenario.faults.iter().find(|fault| like(fault)) {
         None => Ok(()),
@@ -236,7 +238,7 @@ fn none(scenario: &Scenario, like: impl Fn(&Fault) -> bool) -> Result<(), String
     }
 }
 
-/// The wall clocks of these parts are set by no more than this, all faults together.
+/// Checks that all faults together move the wall clocks of these kinds of node by at most `most`.
 fn jumps(most: Duration, scenario: &Scenario, parts: &[NodeKind]) -> Result<(), String> {
     let by = |fault: &Fault| match parts.iter().any(|part| reaches(fault, *part)) {
         true => fault.kind.harm().clocks_jump_by,
@@ -249,14 +251,14 @@ fn jumps(most: Duration, scenario: &Scenario, parts: &[NodeKind]) -> Result<(), 
     within(most, all, "they may jump by")
 }
 
-/// The effect of a fault on the disks of this part.
+/// Returns the effect of a fault on the disks of this kind of node.
 fn loss(fault: &Fault, part: NodeKind) -> DiskLoss {
     fault.kind.harm().kills.filter(|_| reaches(fault, part)).unwrap_or_default()
 }
 
-/// No disk of this part loses what was synced to it.
+/// Checks that no node of this kind loses synced writes.
 fn remembers(scenario: &Scenario, part: NodeKind) -> Result<(), String> {
-    // A lie about a sync is found out by a power failure.
+    // A disk that lies about syncs loses synced writes in a power failure.
     let lies = |fault: &Fault| fault.kind.harm().disks_lie && reaches(fault, part);
     let lies = scenario.faults.iter().any(lies);
     none(scenario, |fault| match loss(fault, part) {
@@ -266,13 +268,14 @@ fn remembers(scenario: &Scenario, part: NodeKind) -> Result<(), String> {
     })
 }
 
-/// Says if a fault leaves nodes of this part down for good.
+/// Returns true if a fault crashes nodes of this kind permanently.
 fn is_for_ever(fault: &Fault, part: NodeKind) -> bool {
     crashes(fault, part) && fault.kind.lasting() == FaultDuration::ForEver
 }
 
-/// The number of servers that can be down for good. A minority is as many as may be: a promise that
-/// allows any allows that.
+/// Returns the number of servers that can be down permanently. A minority target counts as
+/// `minority` servers, and at least one, so a promise that tolerates any permanent failure
+/// tolerates a minority.
 fn servers_gone(scenario: &Scenario, minority: u32) -> u32 {
     let faults = scenario.faults.iter().filter(|fault| is_for_ever(fault, NodeKind::Servers));
     let targets = faults.filter_map(|fault| fault.kind.on_nodes()).flat_map(|targets| &targets.0);
@@ -300,7 +303,8 @@ fn crashes(fault: &Fault, part: NodeKind) -> bool {
     fault.kind.harm().kills.is_some() && reaches(fault, part)
 }
 
-/// No link loses or doubles more than `most` percent of its messages by itself.
+/// Checks that no link loses or duplicates more than `most` percent of its messages in the absence
+/// of faults.
 fn share(
     scenario: &Scenario,
     most: u32,
@@ -318,8 +322,8 @@ fn share(
     }
 }
 
-/// The longest time that a message may take: the slowest link, and every fault that holds it back.
-/// One to the storage also waits while the storage stands still, or syncs for longer than servers do.
+/// Returns the maximum message delay: the slowest link plus all faults that delay messages. It also
+/// includes pauses of the storage, and the time by which a storage sync exceeds a server sync.
 pub(crate) fn delay(scenario: &Scenario) -> Duration {
     let more = scenario.faults.iter().map(|fault| fault.kind.harm().delays_by);
     slowest(scenario, Delay::most)
@@ -328,12 +332,12 @@ pub(crate) fn delay(scenario: &Scenario) -> Duration {
         + scenario.storage_sync_time.unwrap_or_default().saturating_sub(scenario.sync_time)
 }
 
-/// The number of messages of one client, and of other servers because of it, that may stand in line before a
-/// server at once.
+/// The maximum number of messages queued at a server per client, including those that other servers
+/// send on its behalf.
 const IN_LINE: usize = 4;
 
-/// The longest time that a message may take on the slowest link, without any fault, and in line before a
-/// server.
+/// Returns the fault-free delay of a message on the slowest link, including the time that it is
+/// queued at a server.
 fn slowest(scenario: &Scenario, of: impl Fn(Delay) -> Duration) -> Duration {
     let network = &scenario.network;
     let places = network.topology.iter().flat_map(Topology::delays).map(&of);
@@ -341,7 +345,7 @@ fn slowest(scenario: &Scenario, of: impl Fn(Delay) -> Duration) -> Duration {
     let line = u32::try_from(scenario.clients * IN_LINE).unwrap_or(u32::MAX);
     let served = of(scenario.service_time).saturating_mul(line);
     let usual = if network.topology.is_some() { Duration::ZERO } else { of(network.delay) };
-    // With group commit it waits for the sync that is under way, and for the next one.
+    // With group commit, a message waits for the sync in progress and for the next one.
     let synced = scenario.sync_time.saturating_mul(2 * u32::from(scenario.group_commit));
     links.fold(usual, Duration::max).saturating_add(served).saturating_add(synced)
 }

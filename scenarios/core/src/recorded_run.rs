@@ -42,9 +42,9 @@ impl RecordedRun for RunOutcome {
 
 /// A run that is executed again for each listener, if its trace is too long to store.
 pub struct RepeatableRun<'a> {
-    /// Without the trace.
+    /// The outcome, without its trace.
     outcome: RunOutcome,
-    /// Empty if it would be too long.
+    /// The trace, or empty if it is too long to store.
     trace: Vec<TraceEntry>,
     play: Box<dyn Fn(Recording<'_>) -> RunOutcome + 'a>,
 }

@@ -150,7 +150,8 @@ pub(crate) fn is_built_in(lock: &Description) -> bool {
     Product::of(lock).is_some() || KnownLocks::shelf().get(lock.name).is_some()
 }
 
-/// Sets a lock of a family up for a scenario; with its usual settings if the scenario is not for it.
+/// Builds a family's lock for a scenario, with its default settings if the scenario does not apply
+/// to it.
 fn set_up(lock: &Description, scenario: &Scenario) -> Erased {
     let build = lock.build.expect("a family builds its locks");
     let with = |settings: &LockSettings, servers| {
@@ -168,7 +169,7 @@ fn set_up(lock: &Description, scenario: &Scenario) -> Erased {
     let all = with(&scenario.lock, servers);
     let own = scenario.node_settings_for(lock).into_iter();
     let own = own.map(|(node, own)| (node, with(&scenario.lock.with(&own), servers)));
-    // What is said of other locks, or the same once more, makes no difference.
+    // Skip per-node settings that apply only to other locks, or that repeat the common settings.
     own.filter(|(_, own)| *own != all)
         .fold(all.clone(), |lock, (node, own)| lock.with_node(node, own))
 }
@@ -421,12 +422,12 @@ impl Registry {
         })
     }
 
-    /// All of them, in the order of reports.
+    /// Returns all registered locks, in the order of reports.
     pub fn entries(&self) -> &[RegisteredLock] {
         &self.entries
     }
 
-    /// Their names, in the order of reports.
+    /// Returns the names of the locks, in the order of reports.
     pub fn names(&self) -> Vec<&str> {
         self.entries.iter().map(RegisteredLock::name).collect()
     }

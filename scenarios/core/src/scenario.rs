@@ -229,7 +229,7 @@ pub enum ExpectedVerdict {
 }
 
 impl ExpectedVerdict {
-    /// All of them.
+    /// All expected verdicts.
     pub const ALL: [Self; 4] = [Self::Held, Self::Broken, Self::NotExercised, Self::Unknown];
 
     /// Its name in scenario files and reports.
@@ -365,7 +365,8 @@ impl Scenario {
         toml::to_string(&form::Form::from(self)).expect("a scenario has a form in TOML")
     }
 
-    /// Returns a key that says how servers spend their time, if it sets one: only simulated servers can obey that.
+    /// Returns a key that the scenario sets and that only simulated servers support, if there is
+    /// one.
     #[doc(hidden)]
     pub fn key_of_simulated_servers(&self) -> Option<&'static str> {
         let serves = self.service_time != Self::default().service_time;

@@ -188,7 +188,7 @@ fn search_blocks(
         on_block(&found, &added);
     }
     if found.runs > 0 {
-        // A lock whose turn never came has no run, and that is said.
+        // Report zero runs for a lock that never got a turn.
         for entry in entries {
             found.coverage.runs.entry(entry.name().to_owned()).or_default();
         }
@@ -196,7 +196,7 @@ fn search_blocks(
     found
 }
 
-/// Plays the plans of a corpus, to know what they reach today.
+/// Replays the scenarios of a corpus, to measure their current coverage.
 fn replay(
     corpus: &mut Corpus,
     registry: &Registry,
@@ -323,7 +323,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_shape_has_no_numbers() {
+    fn a_shape_replaces_numbers_with_placeholders() {
         let one = shape("c1 was granted L1 at 10.826 s while c2 still believed");
         assert_eq!(one, "c# was granted L# at # s while c# still believed");
         assert_eq!(one, shape("c3 was granted L2 at 7 s while c12 still believed"));

@@ -43,7 +43,7 @@ pub const USUAL_RUNS: u64 = 4_000;
 /// The number of seeds that are tried in addition to the failure's own.
 const OTHER_SEEDS: u64 = 3;
 
-/// A run counts against the limit once for each so many steps.
+/// A run counts against the limit once for every this many steps.
 const STEPS_PER_RUN: u64 = 2_000;
 
 /// A trial that ends early lasts twice as long as the last violation took, and this much longer.
@@ -65,7 +65,7 @@ pub struct ShrinkResult {
     pub scenario: Scenario,
     /// The random decisions with which it fails.
     pub schedule: Schedule,
-    /// The run, recorded.
+    /// The outcome of the minimized run, without a trace.
     pub outcome: RunOutcome,
     /// The size of the original failure.
     pub before: FailureSize,
@@ -115,7 +115,7 @@ pub fn shrink(
     most_runs: u64,
     on_progress: &mut dyn FnMut(ShrinkProgress) -> ControlFlow<()>,
 ) -> Result<ShrinkResult, UsageError> {
-    // What is known of other locks there is not known of a smaller one.
+    // Expectations, goals and the list of other locks do not carry over to a smaller scenario.
     let scenario = &Scenario {
         protocols: [entry.description().name.to_owned()].into(),
         expect: BTreeMap::new(),
@@ -163,7 +163,7 @@ pub fn shrink(
         let Shrinker { scenario, runs, .. } = shrinker;
         let source = ChanceSource::Schedule(schedule.clone());
         let outcome = run(entry, &scenario, &source, Recording::Nothing);
-        // If the violation depends on where a trial ends, only whole runs will do.
+        // If the violation depends on where a trial ends, shrink again with complete runs.
         if breaks(&outcome, guarantee) || due.take().is_none() {
             let after =
                 FailureSize { decisions: schedule.len(), ..size(entry, &scenario, &outcome) };
@@ -214,10 +214,10 @@ struct Shrinker<'a> {
     entry: &'a RegisteredLock,
     guarantee: Guarantee,
     must_be_promised: bool,
-    /// The smallest failing scenario so far, and the chance with which it fails.
+    /// The smallest failing scenario so far, and the random decisions with which it fails.
     scenario: Scenario,
     source: ChanceSource,
-    /// The chance with which it failed at first.
+    /// The random decisions of the original failure.
     origin: ChanceSource,
     size: FailureSize,
     /// The time of the last violation, if trials end early.
@@ -258,7 +258,8 @@ impl Shrinker<'_> {
     }
 
     fn pass_until_nothing_helps(&mut self) {
-        // What needs no chance needs no schedule: the best first step.
+        // First try the scenario unchanged: if it fails with default decisions, it needs no
+        // schedule.
         if let Some(scenario) = valid_for(self.entry, self.scenario.clone()) {
             self.take(scenario);
         }
@@ -291,15 +292,16 @@ impl Shrinker<'_> {
         false
     }
 
-    /// Returns true if it may be played without chance. Not for progress: it is chance that lets
-    /// every client have its turn, and polls that keep step with each other starve for ever, which
-    /// says nothing of the lock.
+    /// Returns true if the scenario may run with default decisions instead of random ones. That is
+    /// not so for progress: without randomness, clients that poll in lockstep can starve forever,
+    /// which is not a bug in the lock.
     fn may_lack_chance(&self) -> bool {
         self.guarantee != Guarantee::Progress
     }
 
-    /// Without chance, then as it failed last and at first, then anyhow. What fails without
-    /// chance is kept so.
+    /// Returns the sources to try, in order: default decisions, the source of the last failure, the
+    /// original source, and other seeds. Once a scenario fails with default decisions, only those
+    /// are tried.
     fn sources(&self) -> Vec<ChanceSource> {
         let plain = ChanceSource::Schedule(Schedule::default());
         let mut sources = Vec::new();

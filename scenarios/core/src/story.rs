@@ -111,7 +111,7 @@ impl StoryLine {
 }
 
 impl fmt::Display for StoryLine {
-    /// The line in three columns: time, node, text.
+    /// Formats the line in three columns: time, node and text.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let node = self.node.map_or_else(String::new, |node| node.to_string());
         match self.mark {

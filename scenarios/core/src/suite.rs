@@ -159,7 +159,7 @@ impl<'a> Suite<'a> {
         self
     }
 
-    /// Runs it.
+    /// Runs the suite.
     pub fn run(
         &self,
         on_progress: &(dyn Fn(SuiteProgress<'_>) + Sync),
@@ -232,7 +232,7 @@ impl<'a> Suite<'a> {
     }
 }
 
-/// Plays runs, and tells how many are done.
+/// Executes runs and reports progress.
 struct Runner<'a> {
     done: AtomicU64,
     total: AtomicU64,
@@ -271,7 +271,7 @@ struct PlayedPair<'a> {
     expectations: Expectations,
     totals: Totals,
     cells: Vec<Cell>,
-    /// The first seed that it was not run with.
+    /// The next seed to run.
     next: u64,
     /// The seed after the last one that it may get.
     end: u64,
@@ -317,14 +317,14 @@ impl<'a> PlayedPair<'a> {
     }
 }
 
-/// Returns true if a lock held what it does not promise.
+/// Returns true if a guarantee held although the lock does not promise it.
 fn is_open(cell: &Cell) -> bool {
     cell.verdict == Judgement::Held && !cell.promised
 }
 
-/// Returns the places of pairs in which a lock held something that it does not promise and broke nowhere yet: a few runs are
-/// too few to say that it holds. Of those of a lock and a guarantee only the one in whose scenario most others broke it, of
-/// those that were not run with all seeds.
+/// Returns the indexes of the pairs that should get more seeds. A few runs cannot show that an
+/// unpromised guarantee holds. For each lock and each such guarantee that it has never violated,
+/// this picks the scenario with seeds left in which the most other locks violated it.
 fn likeliest_to_break(pairs: &[PlayedPair<'_>]) -> BTreeSet<usize> {
     let all = || {
         pairs.iter().enumerate().flat_map(|(at, pair)| pair.cells.iter().map(move |one| (at, one)))

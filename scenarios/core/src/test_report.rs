@@ -227,7 +227,7 @@ impl TestFinding {
         self.guarantee == guarantee && self.faults.iter().all(|kind| faults.contains(kind))
     }
 
-    /// True if a report that has this finding counts the other as an occurrence of it.
+    /// Returns true if a report with this finding counts `other` as another occurrence of it.
     fn stands_for(&self, other: &Self) -> bool {
         self.cause() == other.cause()
             && match other.invariant() {
@@ -289,7 +289,7 @@ impl TestReport {
     ///
     /// # Errors
     ///
-    /// If it is of another test, or has a shard that this one has.
+    /// Fails if the report is for a different test, or if both reports contain the same shard.
     pub fn merge(&mut self, other: Self) -> Result<(), String> {
         let test = |it: &Self| (it.lock.clone(), it.library.clone(), it.lease_ms, it.shard_count);
         if test(self) != test(&other) {

@@ -19,7 +19,7 @@ pub struct TraceLine {
     pub node: Option<String>,
     /// The kind of event.
     pub kind: &'static str,
-    /// The event, as the program prints it.
+    /// A description of the event, usually its debug representation.
     pub text: String,
 }
 

@@ -1,41 +1,39 @@
-//! A lock that is none: one server that gives everybody a number, and forgets as it is told to.
+//! A deliberately broken lock. Its one server grants every request with a token from a counter,
+//! whose durability is configurable.
 
 use locklab_protocols::prelude::*;
 use locklab_protocols::serde::{Deserialize, Serialize};
 
-/// The part of its last number that the server keeps.
+/// How the server stores its counter.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum Keeps {
-    /// Nothing, over a crash.
+    /// The counter is only in memory.
     Nothing,
-    /// The number, but it does not wait for its disk.
+    /// The counter is written to disk but not synced.
     Unsynced,
-    /// The number.
+    /// The counter is written and synced.
     Synced,
-    /// There is no number to keep: everybody gets the same.
+    /// Every client gets token 1.
     Always1,
-    /// The number, unsynced, and the server starts with two owners.
+    /// Like `Unsynced`, but the server starts with two owners.
     TwoOwners,
 }
 
-/// The lock.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct Counter {
-    /// The part of its last number that the server keeps.
     pub(crate) keeps: Keeps,
 }
 
-/// The messages.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(crate = "locklab_protocols::serde")]
 pub(crate) enum Say {
-    /// Give me a number.
+    /// A request for a token.
     Ask(Owner),
-    /// Here it is.
+    /// The reply, which grants the lock.
     Number(Token),
 }
 
-/// The number on the disk.
+/// The persisted counter.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 #[serde(crate = "locklab_protocols::serde")]
 pub(crate) struct Kept(u64);
@@ -82,7 +80,7 @@ impl Node for Giver {
     }
 }
 
-/// The client: takes every number that it gets.
+/// The client, which treats every reply as a grant.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Taker {
     me: Owner,

@@ -21,7 +21,7 @@ use std::sync::Arc;
 pub(crate) struct ConfiguredLock {
     pub(crate) lock: Box<dyn AnyLock>,
     pub(crate) preset: Arc<Preset>,
-    /// Why the preset does not go with the settings of the scenario, if it does not.
+    /// The reason why the preset conflicts with the scenario's settings, if it does.
     pub(crate) conflict: Option<String>,
 }
 

@@ -2,7 +2,8 @@
 
 use crate::scenario::Scenario;
 
-/// What runs a lock. Single faults are declared by [`AnyLock::unsupported_fault`](super::AnyLock).
+/// The host that runs a lock. Support for individual faults is declared by
+/// [`AnyLock::unsupported_fault`](super::AnyLock).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Host {

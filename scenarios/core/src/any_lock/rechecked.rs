@@ -16,11 +16,11 @@ use locklab_sim::survey::Survey;
 use locklab_sim::{Recording, RunOutcome, Schedule};
 use std::ops::{ControlFlow, Range};
 
-/// A lock whose histories are checked again where a check could not decide.
+/// A lock whose inconclusive linearizability checks are repeated with a higher step limit.
 #[derive(Debug)]
 pub(crate) struct RecheckedLock {
     lock: Box<dyn AnyLock>,
-    /// So many times the usual steps.
+    /// The multiplier for the default step limit.
     times: u32,
 }
 
@@ -29,8 +29,8 @@ impl RecheckedLock {
         Self { lock, times }
     }
 
-    /// The same outcome, its history checked again. The run is made once more if it was not
-    /// recorded: it comes out the same, and few runs need it.
+    /// Checks the history again if its verdict is unknown. A run without a trace is executed again,
+    /// which gives the same result and is rarely needed.
     fn decided(
         &self,
         outcome: RunOutcome,
@@ -65,7 +65,7 @@ impl RecheckedLock {
         }
         let was_given_up = outcome.end < Time::ZERO + scenario.heal_at + scenario.settle;
         let verdict = match (monitors.verdict(guarantee, outcome.end), never_felt(&outcome.bites)) {
-            // What held in a beginning of the run is still not known of the run.
+            // A guarantee that held in a truncated run is still unknown for the whole run.
             (verdict, _) if was_given_up && !verdict.is_broken() => return outcome,
             (Verdict::Held, Some(reason)) => Verdict::not_exercised(reason),
             (verdict, _) => verdict,

@@ -14,7 +14,8 @@ use locklab_sim::{Recording, RunOutcome, Schedule, Simulator};
 use std::fmt;
 use std::ops::Range;
 
-/// A lock that is asked without its types, and run with them.
+/// A lock that is queried through its type-erased form, and run by a simulator compiled for its
+/// concrete types.
 pub(crate) struct SimulatedLock {
     pub(crate) lock: Erased,
     pub(crate) simulator: Simulator,

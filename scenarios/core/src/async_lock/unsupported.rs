@@ -80,7 +80,7 @@ fn unsupported_on_links(links: LinkSelector<'_>, action: LinkFault) -> Option<&'
     };
     match action {
         LinkFault::RenewalLoss => Some("renewals cannot be told from other messages; use `cut`"),
-        // The host carries the messages of the storage itself.
+        // The host delivers storage messages itself, without madsim.
         _ if only_storage => None,
         LinkFault::Cut => None,
         LinkFault::Duplicate { .. } => Some("messages cannot be duplicated"),

@@ -19,7 +19,7 @@ const VARIANT: &str = "-led-by-";
 
 macro_rules! files {
     ($($name:literal)*) => {
-        /// Their names and texts. These are copies, for a build without the built-in locks.
+        /// The name and text of each scenario. These are copies, for a build without the built-in locks.
         pub(super) const FILES: &[(&str, &str)] = &[
             $(($name, include_str!(concat!("../../catalogue-cluster/", $name, ".toml"))),)*
         ];
@@ -77,7 +77,8 @@ pub(super) fn original_name(name: &str) -> &str {
     name.split_once(VARIANT).map_or(name, |(original, _)| original)
 }
 
-/// Returns the divisor of a guest's seeds in the fault tests. These scenarios are many, and overlap.
+/// Returns the number by which the fault tests divide a guest's seed count. The cluster scenarios
+/// get fewer seeds because they are numerous and overlap.
 pub(crate) fn seed_share(name: &str) -> u64 {
     match contains(name) {
         true if name.contains(VARIANT) => 8,

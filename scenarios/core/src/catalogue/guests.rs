@@ -11,8 +11,8 @@ use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::sync::{LazyLock, OnceLock};
 
-/// The most locks that are compared side by side. With more, the scenarios in a family's own
-/// directory get no guests, which would multiply the number of runs.
+/// The maximum number of locks in a side-by-side comparison. With more locks, the scenarios in a
+/// family's own directory get no guests, because that would multiply the number of runs.
 pub const MAX_COMPARED: usize = 8;
 
 /// Returns the catalogue for these locks, with guests. The fault tests, `compare` and the gate all
@@ -90,7 +90,8 @@ fn is_simulated(lock: &RegisteredLock) -> bool {
         || lock.is_own()
 }
 
-/// Returns true if a lock gets the faults of a scenario even without its size or its settings.
+/// Returns true if a lock runs a scenario's faults even if it lacks the scenario's cluster size or
+/// settings.
 fn runs_by_role(scenario: &Scenario, lock: &RegisteredLock) -> bool {
     cluster::contains(&scenario.name) && cluster::is_own_cluster(lock)
 }

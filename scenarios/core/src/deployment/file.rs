@@ -1,4 +1,5 @@
-//! The file of `--system`: a scenario without faults, of which only the keys that it sets count.
+//! The `--system` file: a scenario without faults. Only the keys that it sets explicitly are
+//! applied.
 
 use crate::scenario::{KnownLocks, Scenario, ScenarioError, source};
 use locklab_sim::network::Network;

@@ -18,8 +18,8 @@ pub struct Placement {
 }
 
 impl Placement {
-    /// Edits a network. With several regions, `round_trip` is the time between any two of them,
-    /// and they can have any names.
+    /// Applies the placement to a network. With several regions, `round_trip` is the time between
+    /// any two of them, and they can have any names.
     pub(super) fn network(
         &self,
         described: Option<&Network>,

@@ -67,8 +67,8 @@ impl LeaseTradeOff {
 }
 
 impl MeasuredLease {
-    /// Measures a lock with this lease, and otherwise its product's timeouts. A lease that the job
-    /// outlasts tolerates no pause.
+    /// Measures a lock with this lease, and with its product's defaults for the other timeouts. If
+    /// the job outlasts the lease, no pause is tolerated.
     ///
     /// # Errors
     ///

@@ -24,11 +24,12 @@ pub enum ScalableFault {
     ClockRate,
     /// The clocks of client 1 are fast, and those of the others slow, each by the magnitude.
     ClientClockRate,
-    /// The same, and a slow holder is cut off from the servers: only its own clock expires its lease.
+    /// Like `ClientClockRate`, but a holder with a slow clock is also partitioned from the servers,
+    /// so that only its own clock tells it when its lease expires.
     CutOffClockRate,
     /// The wall clocks of all servers are set forward, right after a grant.
     ClockJump,
-    /// The same with those of all clients.
+    /// The wall clocks of all clients are set forward, right after a grant.
     ClientClockJump,
     /// Every message is delayed by up to the magnitude.
     Delay,
@@ -60,7 +61,7 @@ const HEAL_AT: Duration = Duration::from_secs(60);
 const LONGEST: u64 = 600_000;
 
 impl ScalableFault {
-    /// All of them.
+    /// All scalable faults.
     pub const ALL: [Self; 11] = [
         Self::Pause,
         Self::ClockRate,
@@ -75,7 +76,7 @@ impl ScalableFault {
         Self::Distance,
     ];
 
-    /// Its name on the command line: that of its kind of fault.
+    /// Returns its name on the command line.
     pub fn name(self) -> &'static str {
         match self {
             Self::Pause => "pause",

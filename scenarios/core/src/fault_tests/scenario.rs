@@ -50,7 +50,7 @@ fn selected_seed() -> Result<Option<u64>, Failed> {
 pub(super) fn exercises_nothing(scenario: &Scenario, entry: &RegisteredLock, seeds: u64) -> bool {
     let is_ignored =
         |seeds| matches!(test_all_seeds(scenario, entry, seeds), Ok(Completion::Ignored { .. }));
-    // A panic belongs to the test, and must not fail the list.
+    // A panic must fail the test when it runs, not the listing.
     KnownLocks::shelf().get(entry.name()).is_none()
         && catch_unwind(AssertUnwindSafe(|| is_ignored(1) && is_ignored(seeds))).unwrap_or(false)
 }
@@ -193,7 +193,8 @@ fn complaint(cells: &[Cell]) -> Option<Complaint> {
     (!text.is_empty()).then(|| Complaint { text: text.join("\n"), seed: seed.unwrap_or_default() })
 }
 
-/// Complains if a guarantee that the faults break does not hold without them: then they did not break it.
+/// Checks the fault-free control. Guarantees that the faults are expected to violate must hold in
+/// it, or else the faults are not the cause. Promised guarantees must not be violated either.
 fn complaint_without_faults(cells: &[Cell], breaks: &[Guarantee]) -> Option<Complaint> {
     let wrong = cells.iter().filter(|cell| {
         let by_story = breaks.contains(&cell.guarantee) && cell.verdict != Judgement::Held;

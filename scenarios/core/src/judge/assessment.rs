@@ -6,21 +6,23 @@ use locklab_protocols::panics::is_panic;
 use locklab_protocols::spec::Goal;
 use std::fmt;
 
-/// The comparison of a verdict with what it should be.
+/// The result of comparing a verdict with the lock's promises and the scenario's expectations.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Assessment {
-    /// As promised and expected, or nothing was asked.
+    /// The verdict matches the promises and expectations, or there are none.
     AsExpected,
-    /// Something broke that should have held, or is known better than what came out.
+    /// A guarantee was violated unexpectedly, or held although another verdict was expected.
     Regression(String),
-    /// An expected break was not found, a promise was never exercised, or a goal was never reached.
+    /// An expected violation was not found, a promise was never exercised, or a goal was never
+    /// reached.
     Blind(String),
-    /// It cannot be said: a check could not decide, or runs are missing.
+    /// A check was inconclusive, or runs are missing.
     Undecided(String),
 }
 
 impl Assessment {
-    /// Compares a cell's verdict with its promise and its expectation. No run reached the `missed` goals.
+    /// Compares a cell's verdict with its promise and its expectation. `missed` lists the goals
+    /// that no run reached.
     pub(super) fn of(cell: &Cell, missed: &[Goal]) -> Self {
         let Cell { verdict, expected, guarantee, runs, .. } = cell;
         let reason = &cell.reason;
@@ -68,12 +70,12 @@ impl Assessment {
         }
     }
 
-    /// At least one run was inconclusive.
+    /// Returns the assessment of a cell with an inconclusive run.
     fn open(cell: &Cell) -> Self {
         Self::Undecided(format!("{} is inconclusive: {}", cell.guarantee, cell.reason))
     }
 
-    /// Returns true if it is as it should be.
+    /// Returns true if the verdict is as expected.
     pub fn is_fine(&self) -> bool {
         *self == Self::AsExpected
     }
@@ -88,7 +90,7 @@ impl Assessment {
         }
     }
 
-    /// The reason why it is not as it should be; empty if it is.
+    /// Returns why the verdict is not as expected, or an empty string if it is.
     pub fn why(&self) -> &str {
         match self {
             Self::AsExpected => "",

@@ -7,17 +7,17 @@
 
 use super::interval::{Interval, wilson};
 
-/// A value and where it lies with 95 % confidence, in the same unit.
+/// A value and its 95 % confidence interval, in the same unit.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Estimate {
     /// The value.
     pub value: u64,
-    /// At least this and at most this; `None` with too few runs to say.
+    /// The lower and upper bounds of the interval; `None` if there are too few runs.
     pub within: Option<(u64, u64)>,
 }
 
 impl Estimate {
-    /// A share in thousandths: no more than the whole.
+    /// Caps a proportion in thousandths, and its interval, at 1000.
     #[must_use]
     pub(super) fn at_most_whole(self) -> Self {
         let most = |share: u64| share.min(1000);
@@ -26,14 +26,14 @@ impl Estimate {
     }
 }
 
-/// Thousandths of Student's t for 95 % confidence, by degrees of freedom from 1 on.
+/// Student's t for 95 % confidence, in thousandths, for 1 to 30 degrees of freedom.
 const T: [u64; 30] = [
     12_707, 4_303, 3_183, 2_777, 2_571, 2_447, 2_365, 2_307, 2_263, 2_229, 2_201, 2_179, 2_161,
     2_145, 2_132, 2_120, 2_110, 2_101, 2_094, 2_086, 2_080, 2_074, 2_069, 2_064, 2_060, 2_056,
     2_052, 2_049, 2_046, 2_043,
 ];
 
-/// The same for more degrees of freedom than are listed: that of 30, which is on the safe side.
+/// The value for 30 degrees of freedom, which is a conservative choice for any larger number.
 const T_OF_MANY: u64 = 2_043;
 
 /// Thousandths of Student's t for the 95 % interval of a mean; `None` with fewer than two runs.
@@ -42,8 +42,8 @@ pub fn t_permille(runs: u64) -> Option<u64> {
     Some(T.get(index).copied().unwrap_or(T_OF_MANY))
 }
 
-/// Thousandths of the sum of the first over the sum of the second; each pair is a run. `None` if
-/// the second sum is zero.
+/// Estimates the ratio of two sums, in thousandths. Each pair is one run's numerator and
+/// denominator. Returns `None` if the denominators sum to zero.
 pub fn ratio(runs: &[(u64, u64)]) -> Option<Estimate> {
     let whole = |number: u64| i128::from(number);
     let above: i128 = runs.iter().map(|(above, _)| whole(*above)).sum();
@@ -51,7 +51,7 @@ pub fn ratio(runs: &[(u64, u64)]) -> Option<Estimate> {
     let value = (above * 1000).checked_div(below)?;
     let count = runs.len() as u128;
     let within = t_permille(runs.len() as u64).map(|t| {
-        // How far each run is from what the ratio makes of it, in thousandths.
+        // The residual of a run, in thousandths.
         let rest = |(a, b): &(u64, u64)| {
             (whole(*a) * 1000).saturating_sub(whole(*b).saturating_mul(value)).unsigned_abs()
         };
@@ -82,8 +82,8 @@ fn saturated(number: u128) -> u64 {
     u64::try_from(number).unwrap_or(u64::MAX)
 }
 
-/// The range of the median of the distribution that these runs sample; `None` with fewer than six,
-/// of which nothing can be said with 95 % confidence. They are sorted here.
+/// Returns the 95 % confidence interval for the median of these values, which need not be sorted.
+/// Returns `None` for fewer than six values, which is too few for that confidence.
 pub(super) fn middle(mut runs: Vec<u64>) -> Option<(u64, u64)> {
     runs.sort_unstable();
     let skipped = runs_beyond_median_bound(runs.len() as u64)?;
@@ -91,19 +91,20 @@ pub(super) fn middle(mut runs: Vec<u64>) -> Option<(u64, u64)> {
     Some((runs[from], runs[runs.len() - 1 - from]))
 }
 
-/// The number of sorted values that may be left out at either end, so that what is left holds
-/// the middle with 95 % confidence.
+/// Returns how many sorted values to drop at each end, so that the rest span the 95 % confidence
+/// interval for the median.
 pub fn runs_beyond_median_bound(count: u64) -> Option<u64> {
     if count < 6 {
         return None;
     }
     if count > 100 {
-        // Half of them, less 1.96 standard deviations of a fair coin, rounded outwards.
+        // Normal approximation: the mean of Binomial(count, 1/2) minus 1.96 standard deviations,
+        // rounded outward.
         let deviations = count.checked_mul(9604)?.isqrt() + 1;
         return Some((count * 50).saturating_sub(deviations) / 100 - 1);
     }
-    // The chance that at most `k` of the values are below the middle is a sum of binomials over
-    // 2^count; it may be at most a fortieth at either end.
+    // The probability that at most `k` values are below the median is a sum of binomial
+    // coefficients divided by 2^count. It must not exceed 2.5 % at either end.
     let (mut binomial, mut sum, mut k) = (1_u128, 1_u128, 0_u64);
     let all = 1_u128 << count;
     while sum.saturating_mul(40) <= all {
@@ -119,7 +120,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_ratio_of_equal_runs_is_certain_and_of_different_ones_is_not() {
+    fn the_interval_of_a_ratio_widens_with_the_variance_between_runs() {
         let equal = ratio(&[(30, 10); 20]).expect("there are some");
         assert_eq!((equal.value, equal.within), (3000, Some((2999, 3001))));
         let spread: Vec<(u64, u64)> = (1..=20).map(|run| (run * 3, 30)).collect();
@@ -141,21 +142,21 @@ mod tests {
     }
 
     #[test]
-    fn one_run_says_nothing_about_others_and_no_grant_has_no_ratio() {
+    fn a_ratio_needs_a_nonzero_denominator_and_its_interval_needs_two_runs() {
         assert_eq!(ratio(&[(3, 2)]), Some(Estimate { value: 1500, within: None }));
         assert_eq!(ratio(&[(3, 0), (4, 0)]), None);
         assert_eq!(ratio(&[]), None);
     }
 
     #[test]
-    fn the_middle_is_between_the_ranks_of_the_tables() {
-        // Conover, Practical Nonparametric Statistics: for 20 the 6th and the 15th, for 6 both
-        // ends, for 100 the 40th and the 61st.
+    fn the_median_interval_matches_published_ranks() {
+        // Conover, Practical Nonparametric Statistics, gives ranks 6 and 15 for 20 values, 1 and 6
+        // for 6 values, and 40 and 61 for 100 values.
         assert_eq!(middle((1..=20).rev().collect()), Some((6, 15)));
         assert_eq!(middle((1..=6).collect()), Some((1, 6)));
         assert_eq!(middle((1..=5).collect()), None);
         assert_eq!(middle((1..=100).collect()), Some((40, 61)));
-        // Beyond, the normal approximation: at least as wide, and by one rank at the most.
+        // Above 100 values, the normal approximation widens the interval by at most one rank.
         let (least, most) = middle((1..=1000).collect()).expect("enough");
         assert!((468..=470).contains(&least) && (531..=533).contains(&most), "{least} {most}");
     }

@@ -40,19 +40,19 @@ use locklab_protocols::spec::Goal;
 use locklab_sim::fault::Fault;
 use std::collections::BTreeSet;
 
-/// The demand on a scenario: whether it must put a promised guarantee to the test.
+/// Whether a scenario must exercise a promised guarantee.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Demand {
-    /// Some run must put it to the test.
+    /// At least one run must exercise it.
     Exercised,
-    /// No run can, for a fault of the scenario is none to this lock, or it is about something that does
-    /// not happen to it.
+    /// No run can exercise it, because one of the scenario's faults or goals does not apply to this
+    /// lock.
     NotFelt,
-    /// Workload, lock or number of clients do not ask for it.
+    /// The scenario may exercise it, but is not required to.
     Nothing,
 }
 
-/// The demand on this scenario for a guarantee that the lock promises there.
+/// Returns whether a scenario must exercise a guarantee that the lock promises in it.
 pub fn demand(guarantee: Guarantee, lock: &dyn AnyLock, scenario: &Scenario) -> Demand {
     if !can_be_tried(guarantee, lock, scenario) || is_unpredicted(lock.name(), &scenario.name) {
         Demand::Nothing
@@ -101,12 +101,14 @@ fn is_unpredicted(lock: &str, scenario: &str) -> bool {
         || catalogue::guests::is_guest(lock, scenario)
 }
 
-/// Returns true if a guarantee means anything with this workload: one on jobs asks for some.
+/// Returns true if a guarantee applies to this workload. `no-double-run` applies only to workloads
+/// with jobs.
 pub(super) fn is_about(guarantee: Guarantee, scenario: &Scenario) -> bool {
     guarantee != Guarantee::NoDoubleRun || scenario.workload.has_jobs()
 }
 
-/// Returns true if workload, lock and number of clients allow a guarantee to be tried at all.
+/// Returns true if the workload, the lock and the number of clients allow a guarantee to be
+/// exercised.
 fn can_be_tried(guarantee: Guarantee, lock: &dyn AnyLock, scenario: &Scenario) -> bool {
     let workload = &scenario.workload;
     let leads_throughout = workload.purpose == Some(Purpose::Leader)
@@ -135,7 +137,8 @@ fn expects_stall(lock: &dyn AnyLock, scenario: &Scenario) -> bool {
     expected == Some(ExpectedVerdict::Broken) && !catalogue::contains(&scenario.name)
 }
 
-/// Returns true if a fault sets clocks by which jobs are due: applications feel that, whatever their lock is.
+/// Returns true if a fault changes the clocks that schedule jobs. This affects the application
+/// regardless of its lock.
 fn moves_jobs(fault: &Fault, scenario: &Scenario) -> bool {
     matches!(scenario.workload.arrivals, Arrivals::Scheduled(_))
         && !fault.kind.harm().clocks_jump_by.is_zero()
@@ -151,7 +154,8 @@ pub(crate) fn can_strike(fault: &Fault, lock: &dyn AnyLock) -> bool {
         let promises = lock.promises();
         let assumed: Vec<&Assumption> =
             promises.iter().flat_map(|promise| &promise.assumes).collect();
-        // A lock that speaks of all clocks has none at its clients that could jump.
+        // A lock whose clients read a wall clock declares `ClientClocksJumpAtMost`, so
+        // `ClocksJumpAtMost` alone does not make it sensitive to a client's clock.
         return promise::strikes(fault).iter().any(|part| match *part {
             "clients" => {
                 assumed.iter().any(|one| matches!(one, Assumption::ClientClocksJumpAtMost(_)))
@@ -162,8 +166,8 @@ pub(crate) fn can_strike(fault: &Fault, lock: &dyn AnyLock) -> bool {
     true
 }
 
-/// The goals that some run of this lock must reach in the scenario: those that the scenario asks
-/// of every lock, as far as this one can reach them, and those that are asked of it by name.
+/// Returns the goals that some run of this lock must reach: the scenario's common goals that the
+/// lock can reach, and the goals listed for this lock by name.
 pub fn goals(lock: &dyn AnyLock, scenario: &Scenario) -> BTreeSet<Goal> {
     let semantics = lock.semantics();
     let all = scenario.sometimes.iter().filter(|goal| can_reach(**goal, semantics));
@@ -171,13 +175,14 @@ pub fn goals(lock: &dyn AnyLock, scenario: &Scenario) -> BTreeSet<Goal> {
     all.chain(own).copied().collect()
 }
 
-/// Returns true if a lock has what a goal is about: leases that end, answers that never come. A scenario
-/// with such a goal is about that.
+/// Returns true if the lock has the behaviour that a goal tests, such as expiring leases or
+/// requests with an unknown outcome. Otherwise, a scenario with that goal cannot exercise the lock.
 fn is_known_to(goal: Goal, semantics: Semantics) -> bool {
     match goal {
         Goal::LeaseExpiredUnderHolder | Goal::LossTold => !semantics.keeps_until_released,
         Goal::UnknownOutcome => !semantics.asks_until_answered,
-        // The grant of an owner that died ends in every lock, if only when it is back.
+        // Every lock eventually ends the grant of a crashed owner, if only after that owner
+        // restarts.
         Goal::LeaseExpired
         | Goal::Granted
         | Goal::Contention

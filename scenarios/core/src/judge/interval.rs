@@ -5,12 +5,12 @@
 //! Reports must be byte-identical on every machine, so the result is computed in millionths and
 //! rounded outward.
 
-/// A share between two bounds, in millionths.
+/// An interval for a proportion, in millionths.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Interval {
-    /// At least this share.
+    /// The lower bound.
     pub least: u32,
-    /// At most this share.
+    /// The upper bound.
     pub most: u32,
 }
 
@@ -23,18 +23,20 @@ const Z_SQUARED: u128 = 38_416;
 /// The scale of [`Z_SQUARED`].
 const SCALE: u128 = 10_000;
 
-/// The range of the share of breaking runs if `broken` of `runs` broke; everywhere without runs.
+/// Returns the 95 % confidence interval for the violation rate, if `broken` of `runs` runs had a
+/// violation. With no runs, the interval covers all rates.
 pub fn wilson(broken: u64, runs: u64) -> Interval {
     if runs == 0 {
         return Interval { least: 0, most: 1_000_000 };
     }
-    // Beyond this many, the products below would overflow, and the interval is a millionth wide.
+    // Scale down larger counts, which would overflow the products below. Their interval is only
+    // about a millionth wide.
     let divisor = runs.div_ceil(1 << 44);
     let (broken, runs) = (broken / divisor, runs / divisor);
-    // Everything is scaled by SCALE, so that z² is whole.
+    // Everything is scaled by SCALE, so that z² is an integer.
     let (n, k) = (u128::from(runs) * SCALE, u128::from(broken.min(runs)) * SCALE);
     let middle = k + Z_SQUARED / 2;
-    // In units of SCALE²: z² (k (n - k) / n + z² / 4), kept over n until the root.
+    // The radicand z² (k (n - k) / n + z² / 4), in units of SCALE².
     let inside = Z_SQUARED * (k * (n - k) / n) + Z_SQUARED * Z_SQUARED / 4;
     let root = inside.isqrt();
     let below = n + Z_SQUARED;
@@ -48,7 +50,7 @@ pub fn wilson(broken: u64, runs: u64) -> Interval {
 mod tests {
     use super::*;
 
-    /// The formula as a textbook has it.
+    /// The textbook formula, in floating point.
     fn textbook(broken: u64, runs: u64) -> (f64, f64) {
         let (k, n, z) = (broken as f64, runs as f64, 1.96_f64);
         let middle = k + z * z / 2.0;
@@ -57,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_the_formula_of_the_textbook() {
+    fn the_interval_matches_the_floating_point_formula() {
         for runs in [1, 2, 7, 20, 100, 9_999] {
             for broken in [0, 1, runs / 3, runs - 1, runs] {
                 let Interval { least, most } = wilson(broken, runs);
@@ -69,12 +71,12 @@ mod tests {
     }
 
     #[test]
-    fn no_break_in_a_hundred_runs_leaves_room_for_four_in_a_hundred() {
+    fn no_violation_in_100_runs_bounds_the_rate_at_3_7_percent() {
         assert_eq!(wilson(0, 100), Interval { least: 0, most: 36_996 });
     }
 
     #[test]
-    fn no_run_says_nothing() {
+    fn zero_runs_give_the_widest_interval() {
         assert_eq!(wilson(0, 0), Interval { least: 0, most: 1_000_000 });
     }
 }

@@ -8,7 +8,7 @@ use locklab_protocols::time::nanos;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// The measures of all runs of one protocol in one scenario. Times are simulated.
+/// The metrics of all runs of one protocol in one scenario. Times are simulated.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct MeasureRow {
     /// The protocol.
@@ -17,7 +17,7 @@ pub struct MeasureRow {
     pub scenario: String,
     /// The number of runs.
     pub runs: u64,
-    /// The number of further runs that were asked for and not made.
+    /// The number of requested runs that were not executed.
     pub missing_runs: u64,
     /// The goals that some run of this protocol should reach here.
     pub goals: BTreeSet<Goal>,
@@ -25,12 +25,13 @@ pub struct MeasureRow {
     pub reached: BTreeSet<Goal>,
     /// The number of locks that were granted.
     pub grants: u64,
-    /// The time that clients waited for a grant, to a thirty-second; `None` without a grant.
+    /// The acquire latency, with a relative precision of 1/32; `None` if there was no grant.
     pub acquire_latency: Option<Latencies>,
-    /// The ranges of these quantiles in the middle run; `None` with too few runs to say.
+    /// The confidence intervals for the medians of these quantiles across runs; `None` if there are
+    /// too few runs.
     pub acquire_latency_of_runs: Option<LatencyRanges>,
-    /// Of the time in which some client waited, the share in which it was granted within the bound,
-    /// in thousandths; `None` if nobody waited.
+    /// The share of waiting time that ended with a grant within the progress bound, in thousandths;
+    /// `None` if no client waited.
     pub availability_permille: Option<Estimate>,
     /// The number of messages that each grant took, in thousandths of a message; `None` without a
     /// grant.
@@ -38,48 +39,53 @@ pub struct MeasureRow {
     /// The number of disk writes that each grant took, in thousandths of a write; `None` without a
     /// grant.
     pub disk_writes_per_grant_milli: Option<Estimate>,
-    /// The number of operations that the storage refused for an old token.
+    /// The number of operations that the storage rejected because of a stale token.
     pub rejected_stale: u64,
-    /// The share of the writes to the guarded data that were lost, in thousandths; `None` if none was.
+    /// The share of writes to the protected data that were lost, in thousandths; `None` if no write
+    /// was lost.
     pub lost_updates_permille: Option<Estimate>,
-    /// The jobs that were due, and what became of them.
+    /// The counts of jobs that were due, run, and run again.
     pub jobs: JobCounts,
-    /// The time from the heal to the first grant, by runs; `None` if none came in any.
+    /// The quantiles, across runs, of the time from the heal to the first grant; `None` if no run
+    /// had such a grant.
     pub recovery: Option<Latencies>,
-    /// The range of the recovery of the middle run, in nanoseconds; `None` with too few to say.
+    /// The confidence interval for the median recovery time, in nanoseconds; `None` if there are
+    /// too few runs.
     pub recovery_of_runs: Option<(u64, u64)>,
-    /// The counts from which all of this is made.
+    /// The raw counts from which these metrics are computed.
     pub pooled: PooledMeasures,
 }
 
-/// Quantiles of durations: the smallest duration that so large a share does not exceed.
+/// Quantiles of durations, by the nearest-rank method.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Latencies {
-    /// Half of them are no longer.
+    /// The median.
     pub p50: Duration,
-    /// Nine of ten are no longer.
+    /// The 90th percentile.
     pub p90: Duration,
-    /// 99 of a hundred are no longer.
+    /// The 99th percentile.
     pub p99: Duration,
-    /// The longest.
+    /// The maximum.
     pub max: Duration,
 }
 
-/// For each quantile, where that of the middle run lies with 95 % confidence, in nanoseconds.
+/// For each latency quantile, the 95 % confidence interval for its median across runs, in
+/// nanoseconds.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct LatencyRanges {
-    /// Of the medians.
+    /// The interval for the median.
     pub p50: (u64, u64),
-    /// Of the 90th percentiles.
+    /// The interval for the 90th percentile.
     pub p90: (u64, u64),
-    /// Of the 99th percentiles.
+    /// The interval for the 99th percentile.
     pub p99: (u64, u64),
-    /// Of the longest.
+    /// The interval for the maximum.
     pub max: (u64, u64),
 }
 
 impl Latencies {
-    /// The quantiles of durations that are counted by their nanoseconds, none over this longest.
+    /// Computes the quantiles of a histogram keyed by nanoseconds. If `longest` is given, it is the
+    /// maximum and caps all quantiles.
     pub(super) fn of(counted: &BTreeMap<u64, u64>, longest: Option<Duration>) -> Option<Self> {
         let total: u128 = counted.values().map(|count| u128::from(*count)).sum();
         let (last, _) = counted.last_key_value()?;
@@ -114,7 +120,7 @@ impl LatencyRanges {
 }
 
 impl MeasureRow {
-    /// The row of a lock in a scenario, of which this is expected.
+    /// Computes the row for the runs of one lock in one scenario.
     pub fn of(expectations: &Expectations, totals: &Totals) -> Self {
         let Expectations { protocol, scenario, goals, .. } = expectations;
         let pooled = &totals.measures;
@@ -178,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn quantiles_are_the_smallest_that_enough_do_not_exceed() {
+    fn quantiles_use_the_nearest_rank() {
         let latencies = of_millis(1..=200).expect("there are some");
         assert_eq!(latencies.p50, Duration::from_millis(100));
         assert_eq!(latencies.p90, Duration::from_millis(180));

@@ -13,16 +13,16 @@ use std::time::Duration;
 /// The counts of many runs.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct PooledMeasures {
-    /// Every run by its seed.
+    /// The counts of each run, by seed.
     pub runs: BTreeMap<u64, RunCounts>,
-    /// The number of grants that took so many nanoseconds, [rounded].
+    /// A histogram of acquire latencies, keyed by [rounded] nanoseconds.
     pub latencies: BTreeMap<u64, u64>,
-    /// The waits that were served, by seconds of simulated time; seconds in which nobody waited and
-    /// nothing was wrong are left out.
+    /// The waiting times and faults in each second of simulated time. Seconds without a waiter or a
+    /// fault are omitted.
     pub seconds: BTreeMap<u64, SecondCounts>,
-    /// The number of times that the faults of each kind were felt.
+    /// The number of times that faults of each kind took effect.
     pub bites: BTreeMap<String, u64>,
-    /// The number of runs in which the heal ended faults of a kind before their time was over.
+    /// For each kind of fault, the number of runs in which the heal ended it early.
     pub cut_short: BTreeMap<String, u64>,
 }
 
@@ -31,7 +31,7 @@ pub struct PooledMeasures {
 pub struct RunCounts {
     /// The number of locks that were granted.
     pub grants: u64,
-    /// The number of messages that were sent, those of the storage left out.
+    /// The number of messages that were sent, excluding storage messages.
     pub messages: u64,
     /// The number of messages due to heartbeats between servers: two for each, with its response.
     pub heartbeats: u64,
@@ -41,38 +41,38 @@ pub struct RunCounts {
     pub disk_writes: u64,
     /// The number of times that the servers synced their disks.
     pub syncs: u64,
-    /// The number of operations that the storage refused for an old token.
+    /// The number of operations that the storage rejected because of a stale token.
     pub rejected_stale: u64,
-    /// The writes to the guarded data, and how many of them were lost.
+    /// The writes to the protected data, and how many of them were lost.
     pub updates: Updates,
-    /// The jobs that were due, and what became of them.
+    /// The counts of jobs that were due, run, and run again.
     pub jobs: JobCounts,
     /// The waiting time that ended with a grant within the bound.
     pub served: Duration,
     /// The time in which some client waited.
     pub waited: Duration,
-    /// The time that clients waited for a grant: to the nanosecond, unless there are thousands of
-    /// grants; then [rounded], but for the longest.
+    /// The acquire latency. It is exact unless there are thousands of grants, in which case all
+    /// values except the maximum are [rounded].
     pub latencies: Option<Latencies>,
     /// The time from the heal to the first grant, if one came.
     pub recovery: Option<Duration>,
-    /// The guarantees that broke.
+    /// The guarantees that were violated.
     pub broken: BTreeSet<Guarantee>,
 }
 
 /// One second of simulated time, over many runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct SecondCounts {
-    /// For how many milliseconds clients waited in it.
+    /// The time that clients waited during this second, in milliseconds.
     pub waited: u64,
-    /// The number of them that belong to waits that ended with a grant within the bound.
+    /// The part of `waited` that belongs to waits that ended with a grant within the bound.
     pub served: u64,
-    /// In how many runs a fault was at work in it.
+    /// The number of runs in which a fault was active during this second.
     pub faulty: u64,
 }
 
 impl PooledMeasures {
-    /// One run with its seed.
+    /// Creates the counts of a single run.
     pub(super) fn of(
         seed: u64,
         measures: &Measures,
@@ -112,7 +112,7 @@ impl PooledMeasures {
         pooled
     }
 
-    /// Puts the waits and the faults of one run into their seconds.
+    /// Adds the waits and faults of one run to the per-second counts.
     fn spread(&mut self, measures: &Measures, bites: &[Bites], end: Time) {
         let waited = (0..).zip(&measures.seconds).filter(|(_, second)| second.waited > 0);
         self.seconds.extend(waited.map(|(number, second)| {
@@ -130,8 +130,8 @@ impl PooledMeasures {
         }
     }
 
-    /// Adds those of others. A seed that both have is counted once, and the rest twice: nobody
-    /// should ask for that.
+    /// Adds the counts of other runs. The seeds must be disjoint: a shared seed would count once in
+    /// `runs`, but twice in the other totals.
     pub(super) fn merge(&mut self, other: Self) {
         self.runs.extend(other.runs);
         add_all(&mut self.latencies, other.latencies);
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn waits_and_faults_fall_into_their_seconds() {
+    fn waits_and_faults_are_counted_per_second() {
         let served = run(1, 1500, None).seconds;
         assert_eq!(served[&0], SecondCounts { waited: 1000, served: 1000, faulty: 0 });
         assert_eq!(served[&1], SecondCounts { waited: 500, served: 500, faulty: 1 });

@@ -1,4 +1,4 @@
-//! The rules of judging, one by one.
+//! Tests of the rules for aggregating verdicts.
 
 use super::*;
 use locklab_protocols::spec::{Goal, Verdict};
@@ -45,7 +45,7 @@ fn pooled(runs: impl IntoIterator<Item = Totals>) -> Totals {
     runs.into_iter().fold(Totals::default(), Totals::merge)
 }
 
-/// The cell of a guarantee of which this is expected, in a scenario whose goals these are.
+/// Returns the cell of `GUARANTEE` for this expectation and these required goals.
 fn judged_by(totals: &Totals, expectation: Expectation, goals: &[Goal]) -> Cell {
     let expectations = Expectations {
         protocol: "ttl".to_owned(),
@@ -56,13 +56,13 @@ fn judged_by(totals: &Totals, expectation: Expectation, goals: &[Goal]) -> Cell 
     judge(&expectations, totals).pop().expect("something is said of it")
 }
 
-/// The cell of a guarantee of which this is expected.
+/// Like `judged_by`, without goals.
 fn judged(totals: &Totals, expected: Option<ExpectedVerdict>, promised: bool) -> Cell {
     judged_by(totals, Expectation { expected, promised }, &[])
 }
 
 #[test]
-fn one_break_breaks_all_and_the_smallest_seed_tells_how() {
+fn any_violation_makes_the_cell_broken_and_the_smallest_seed_is_reported() {
     let totals = pooled([held(1), broken(7), unknown(2), broken(3), idle(4)]);
     let cell = judged(&totals, None, false);
     assert_eq!(cell.verdict, Judgement::Broken);
@@ -73,14 +73,14 @@ fn one_break_breaks_all_and_the_smallest_seed_tells_how() {
 }
 
 #[test]
-fn unknown_never_reads_as_held() {
+fn an_unknown_run_overrides_held_runs() {
     let cell = judged(&pooled([held(1), unknown(2)]), None, false);
     assert_eq!(cell.verdict, Judgement::Unknown);
     assert_eq!(cell.reason, "unknown with 2");
 }
 
 #[test]
-fn one_run_that_looked_is_enough_and_none_is_not() {
+fn held_requires_at_least_one_run_that_exercised_the_guarantee() {
     assert_eq!(judged(&pooled([idle(1), held(2)]), None, false).verdict, Judgement::Held);
     let cell = judged(&pooled([idle(9), idle(1)]), None, false);
     assert_eq!(cell.verdict, Judgement::NotExercised);
@@ -116,7 +116,7 @@ fn a_witness_decides_the_verdict_but_not_the_rate() {
 }
 
 #[test]
-fn every_verdict_meets_every_expectation() {
+fn each_pair_of_verdict_and_expectation_gets_the_right_assessment() {
     let verdicts = [held(0), broken(0), unknown(0), idle(0)];
     let expectations = [
         (None, false, ["as-expected", "as-expected", "as-expected", "as-expected"]),
@@ -151,7 +151,7 @@ fn every_verdict_meets_every_expectation() {
 }
 
 #[test]
-fn runs_that_are_missing_leave_it_open_but_a_break_is_a_break() {
+fn missing_runs_make_a_cell_undecided_unless_a_violation_was_found() {
     let some = pooled([held(1), Totals::of_missing()]);
     let cell = judged(&some, Some(ExpectedVerdict::Held), false);
     assert_eq!((cell.runs, cell.missing_runs), (1, 1));
@@ -164,7 +164,7 @@ fn runs_that_are_missing_leave_it_open_but_a_break_is_a_break() {
 }
 
 #[test]
-fn a_cell_says_how_to_see_it() {
+fn a_cell_gives_its_replay_command() {
     let cell = judged(&pooled([broken(7), held(2)]), None, false);
     assert_eq!(cell.replay(), "cargo run --release -- run some --protocol ttl --seed 7");
     let cell = judged(&pooled([held(1), held(2)]), None, false);

@@ -11,37 +11,38 @@ use std::collections::{BTreeMap, BTreeSet};
 /// in which groups they are [merged](Totals::merge).
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Totals {
-    /// The number of runs that were asked for and not made.
+    /// The number of requested runs that were not executed.
     pub missing: u64,
-    /// The verdicts of the runs on each guarantee that any speaks of.
+    /// The verdict counts for each guarantee that any run checked.
     pub guarantees: BTreeMap<Guarantee, VerdictCounts>,
     /// The goals that some run reached.
     pub reached: BTreeSet<Goal>,
-    /// The counts, by runs and in all.
+    /// The metrics, per run and in total.
     pub measures: PooledMeasures,
 }
 
-/// The verdicts of the runs on one guarantee. Of the reasons, that of the smallest seed is kept.
+/// The number of runs with each verdict on one guarantee. For each verdict, only the reason from
+/// the smallest seed is kept.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct VerdictCounts {
-    /// The number of runs that put it to the test without a break.
+    /// The number of runs that exercised it without a violation.
     pub held: u64,
-    /// The number of runs that broke it.
+    /// The number of runs that violated it.
     pub broken: u64,
-    /// The number of runs that could not decide.
+    /// The number of inconclusive runs.
     pub unknown: u64,
-    /// The number of runs that did not put it to the test.
+    /// The number of runs that did not exercise it.
     pub not_exercised: u64,
-    /// The smallest seed that broke it, and how.
+    /// The smallest seed that violated it, and the reason.
     pub first_broken: Option<(u64, String)>,
-    /// The smallest seed that could not decide, and why.
+    /// The smallest seed that was inconclusive, and the reason.
     pub first_unknown: Option<(u64, String)>,
-    /// The smallest seed that did not put it to the test, and what did not happen.
+    /// The smallest seed that did not exercise it, and the reason.
     pub first_not_exercised: Option<(u64, String)>,
 }
 
 impl Totals {
-    /// One run.
+    /// Creates the totals of a single run.
     pub fn of(outcome: RunOutcome) -> Self {
         let seed = outcome.seed;
         let broken = outcome.verdicts.iter().filter(|(_, verdict)| verdict.is_broken());
@@ -55,12 +56,12 @@ impl Totals {
         Self { missing: 0, guarantees, reached, measures }
     }
 
-    /// A run that was asked for and not made.
+    /// Creates the totals of a requested run that was not executed.
     pub fn of_missing() -> Self {
         Self { missing: 1, ..Self::default() }
     }
 
-    /// Both together.
+    /// Combines the totals of two disjoint sets of runs.
     #[must_use]
     pub fn merge(mut self, other: Self) -> Self {
         self.missing += other.missing;
@@ -77,7 +78,7 @@ impl Totals {
         self.measures.runs.len() as u64
     }
 
-    /// The number of runs that were asked for and not made.
+    /// The number of requested runs that were not executed.
     pub fn missing(&self) -> u64 {
         self.missing
     }
@@ -87,7 +88,7 @@ impl Totals {
         &self.reached
     }
 
-    /// Those of these goals that no run reached.
+    /// Returns the given goals that no run reached.
     pub fn missed(&self, goals: &BTreeSet<Goal>) -> Vec<Goal> {
         goals.difference(&self.reached).copied().collect()
     }
@@ -129,7 +130,7 @@ impl VerdictCounts {
         keep_first(&mut self.first_not_exercised, other.first_not_exercised);
     }
 
-    /// Returns true if no run speaks of it.
+    /// Returns true if no run has a verdict on the guarantee.
     pub(super) fn is_empty(&self) -> bool {
         *self == Self::default()
     }

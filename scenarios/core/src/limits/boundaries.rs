@@ -13,7 +13,8 @@ const SAME_MOMENT: Duration = Duration::from_millis(3);
 /// A silence of this length separates two exchanges, such as the acquire and a renewal.
 const SILENCE: Duration = Duration::from_millis(100);
 
-/// The number of exchanges after the grant that are aimed at. Later renewals repeat them.
+/// The number of exchanges after the grant at which faults are injected. Later renewals only repeat
+/// them.
 const RENEWALS: usize = 3;
 
 /// A message between the holder and a server.

@@ -1,4 +1,4 @@
-//! The life of a lease under a working holder, as observed in a fault-free run.
+//! The renewal cycle of a working holder's lease, as observed in a fault-free run.
 
 use super::trial::HOLDER;
 use crate::any_lock::AnyLock;
@@ -112,7 +112,7 @@ impl Cycle {
         Some(Self { granted: granted?, ..cycle })
     }
 
-    /// Forgets the `earlier` refreshes if the acquire ended with one of its own. The age of the
+    /// Discards the `earlier` refreshes if the acquire itself ended with a refresh. The age of the
     /// session before the acquire then does not matter.
     fn begin_with_acquire(&mut self, earlier: Option<usize>, granted: Duration) {
         if let Some(earlier) = earlier.filter(|earlier| *earlier < self.refreshes.len()) {

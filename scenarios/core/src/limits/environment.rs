@@ -12,7 +12,7 @@ use locklab_sim::network::{Delay, Link, Network};
 use std::time::Duration;
 
 impl Conditions {
-    /// Adds what the name and the deployment of a lock state.
+    /// Returns these conditions, combined with the settings in the lock's name and its deployment.
     #[doc(hidden)]
     #[must_use]
     pub fn for_lock(&self, entry: &RegisteredLock) -> Self {

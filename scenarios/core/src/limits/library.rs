@@ -323,7 +323,7 @@ impl<'a> LibrarySearch<'a> {
             }
             _ => return Err(NotTested("the fault does not apply to this lock".to_owned())),
         };
-        // Servers that fail end an exchange as a whole, so only its requests are aimed at.
+        // A server failure aborts a whole exchange, so its replies need no separate trials.
         let fits = |aim: &&Aim| {
             hazard == Hazard::Partition || aim.kind != BoundaryKind::Reply && !aim.is_in_release
         };
@@ -337,7 +337,7 @@ impl<'a> LibrarySearch<'a> {
                 continue;
             }
             let size = size.min(worst.tolerated.unwrap_or(size));
-            // Of a failover or a brief outage, it only matters whether it is safe.
+            // For a failover or a brief outage, only safety matters, so the size is not bisected.
             let parts = if hazard == Hazard::Failover || size <= SECOND { 0 } else { 8 };
             let limit =
                 smallest(size, parts, &aims, |aim, size| self.attempt(injection, size, aim))?;
@@ -479,7 +479,7 @@ mod tests {
     }
 
     #[test]
-    fn the_limit_is_that_of_the_worst_aim() {
+    fn the_limit_is_the_minimum_over_all_aims() {
         assert_eq!(
             [[60, 5, 30], [5, 60, 30], [99, 99, 99]].map(|it| tolerated(8, &it)),
             [4, 4, 64]

@@ -1,7 +1,8 @@
 //! The lost update that needs no second holder.
 //!
-//! A holder gives up its lock after a pause, or if it no longer hears the servers. If it tells them
-//! so, the lock passes on at once, and the next holder's read can overtake the last write.
+//! A holder gives up its lock after a pause, or if it stops receiving replies from the servers. If
+//! it notifies them, the lock passes to the next holder at once, whose read can overtake the last
+//! write.
 
 use super::Hazard;
 use super::answer::{Limit, NotTested, Witness};

@@ -41,8 +41,8 @@ pub(super) enum Position {
     Stalled(Duration),
     /// Just after the grant, so that the release is delayed until another client has the lock.
     BeforeRelease,
-    /// The same, for a release that times out: the job takes this long, so that the release is
-    /// still pending when the lease ends.
+    /// Like `BeforeRelease`, for a release that times out. The job takes this long, so that the
+    /// release is still pending when the lease expires.
     BeforeReleaseOf(Duration),
     /// Before the release, with a queue of waiters that run their jobs after the fault. A waiter may
     /// be granted the lock on a session that it stopped renewing during the fault.

@@ -37,7 +37,7 @@ pub(crate) const TIMEOUT_SETTINGS: [&str; 6] =
 /// A round-trip time at which no request times out.
 const FAST_ROUND_TRIP: Duration = Duration::from_millis(10);
 
-/// The pauses, in seconds, to which that of a counterexample is shortened.
+/// The pause durations, in seconds, that are tried when shortening the pause of a counterexample.
 const STALLS: [u32; 5] = [1, 5, 10, 15, 45];
 
 /// The search for the limits of one lock under given conditions.
@@ -397,7 +397,8 @@ impl<'a> LimitSearch<'a> {
         Ok(None)
     }
 
-    /// The time of a delayed grant depends on the lock's retries, so a run without waiters finds it.
+    /// Adds waiters to a trial whose fault delays the grant. The grant time depends on the lock's
+    /// retries, so it is measured in a run without waiters.
     fn with_waiters(&self, trial: &Trial, seed: u64) -> Result<Trial, NotTested> {
         if trial.timing.request.is_none() {
             return Ok(trial.clone());

@@ -138,7 +138,7 @@ pub(super) struct Timing {
     pub(super) rival: Option<Duration>,
     /// When the run ends, even if the holder's job has not.
     pub(super) until: Option<Duration>,
-    /// The server that a fault on one server strikes, if not the first.
+    /// The target of a single-server fault, if it is not the first server.
     pub(super) server: Option<ServerId>,
     /// Whether idle clients complete the cluster of a lock that has no servers.
     pub(super) peers: bool,
@@ -322,7 +322,8 @@ impl Trial {
         let waiters = (1..scenario.clients).map(|index| Target::Client(ClientId::at(index)));
         let waiters: Vec<Target> = waiters.collect();
         let stall = self.timing.stall.map(|stall| (self.at_check(), pause(Target::Subject, stall)));
-        // A client thinks before every job, so only a pause can delay its first one alone.
+        // Think time applies before every job, so a pause is the only way to delay just the first
+        // job.
         let rival = self.timing.rival.zip(waiters.last());
         let rival = rival.map(|(arrival, rival)| (at(Duration::ZERO), pause(*rival, arrival)));
         let faults = self.faults(&waiters).into_iter().chain(stall).chain(rival);

@@ -6,20 +6,20 @@ use locklab_sim::load::SecondLoad;
 use locklab_sim::measures::second_of;
 use std::collections::BTreeMap;
 
-/// One second of the runs under a load.
+/// The results for one second, over all runs at one rate.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SecondUnderLoad {
-    /// The number of locks that a run granted in it, in thousandths.
+    /// The mean number of grants per run in this second, in thousandths.
     pub served_milli: u64,
-    /// The time that these had taken since their arrival; `None` if there were none.
+    /// The time from arrival to grant for these grants; `None` if there were none.
     pub latency: Option<LoadLatency>,
-    /// The time that the releases had taken which were answered in it.
+    /// The latency of the releases that completed in this second.
     pub release: Option<LoadLatency>,
-    /// The part of it in which the busiest server was busy, in thousandths.
+    /// The utilisation of the busiest server in this second, in thousandths.
     pub busy_permille: u64,
 }
 
-/// Returns the whole seconds that all these runs have, from `first` on.
+/// Returns the results for each second that all runs completed, starting at `first`.
 pub(super) fn seconds(outcomes: &[RunOutcome], first: u64) -> Vec<SecondUnderLoad> {
     let whole = outcomes.iter().map(|outcome| second_of(outcome.end)).min().unwrap_or_default();
     let runs = outcomes.len() as u64;

@@ -1,4 +1,4 @@
-//! Keeps the start of a cluster out of a load test.
+//! Excludes a cluster's startup from a load test.
 
 use crate::any_lock::AnyLock;
 use crate::scenario::{Scenario, at, crash};

@@ -14,15 +14,14 @@ use locklab_protocols::text::percent::Percent;
 use locklab_sim::fault::Target;
 use std::time::Duration;
 
-/// The number of turns for each client that nearly all waits are over in, where chance picks the next
-/// owner.
+/// When the next owner is random, nearly all waits end within this many turns per client.
 const TURNS: u32 = 10;
 
-/// The shortest time for which clients that are refused go on asking, for what the applications' own
-/// breaks add to it.
+/// The minimum time for which a client is assumed to wait for a lock, when estimating how much the
+/// application's retry delays add.
 const PATIENCE: Duration = Duration::from_millis(600);
 
-/// Progress is demanded within no less time than the lock needs.
+/// Checks that the scenario's progress bound is at least the time that the lock needs.
 pub(super) fn fits(pace: Pace, scenario: &Scenario) -> Result<(), String> {
     if pace.is_assumed() {
         stays_in_demand(scenario)?;
@@ -38,7 +37,8 @@ pub(super) fn fits(pace: Pace, scenario: &Scenario) -> Result<(), String> {
     Err(format!("a grant may take {needed}, but the progress bound is {within}"))
 }
 
-/// A lock that states no pace may remove a dead owner only when another client asks for its lock.
+/// Checks that clients keep requesting every lock. A lock that declares no pace may remove a
+/// crashed owner only when another client requests the lock.
 fn stays_in_demand(scenario: &Scenario) -> Result<(), String> {
     let permanent = scenario.faults.iter().filter(|it| is_for_ever(it, NodeKind::Clients));
     let targets = permanent.filter_map(|it| it.kind.on_nodes()).flat_map(|it| &it.0);
@@ -56,17 +56,17 @@ fn stays_in_demand(scenario: &Scenario) -> Result<(), String> {
     is_busy.then_some(()).ok_or_else(|| "clients may stop requesting some lock".to_owned())
 }
 
-/// The time within which nearly every client that waits has the lock.
+/// Returns the time within which nearly every waiting client is granted the lock.
 ///
 /// # Errors
 ///
-/// Says why there is no such time.
+/// Returns the reason if there is no such bound.
 pub(crate) fn needed(pace: Pace, scenario: &Scenario) -> Result<Duration, String> {
     keeps_up(pace.repeat, scenario)?;
     let workload = &scenario.workload;
     let others = u32::try_from(scenario.clients.saturating_sub(1)).unwrap_or(u32::MAX);
-    // What a fault has swallowed is asked for again, and the lock is held until then. And whoever was
-    // refused because of it may be about to take a break.
+    // A storage request lost to a fault is retried while the lock stays held. A client that was
+    // denied because of the fault may also be about to start its retry delay.
     let recovery = pace.recovery.saturating_add(workload.storage_timeout);
     let recovery = recovery.saturating_add(workload.retry.longest);
     let recovery = recovery.saturating_add(unlucky(pace, scenario)?);
@@ -122,7 +122,8 @@ pub(super) fn needed_for_all(
     Ok(sum(&[recovery.saturating_mul(2), cycle.saturating_mul(sections)]))
 }
 
-/// Servers have time for what clients repeat while they wait; otherwise the line before a server only grows.
+/// Checks that servers can keep up with the retries of waiting clients. Otherwise their queues grow
+/// without bound.
 pub(super) fn keeps_up(repeat: Duration, scenario: &Scenario) -> Result<(), String> {
     let clients = u32::try_from(scenario.clients).unwrap_or(u32::MAX);
     let asked = scenario.service_time.usual().saturating_mul(clients);
@@ -135,8 +136,8 @@ pub(super) fn keeps_up(repeat: Duration, scenario: &Scenario) -> Result<(), Stri
     ))
 }
 
-/// The time, besides its section, for which a client keeps a lock from the others: reading and
-/// writing, and handing the lock over, with what is lost on the way.
+/// Returns the time for which a client blocks the others in addition to its work: its read and
+/// write, the handover, and retries of lost messages.
 fn change(pace: Pace, scenario: &Scenario) -> Result<Duration, String> {
     let lost = lost(scenario)?;
     let way = slowest(scenario, |delay| delay.plain() / 2 + delay.usual() / 2);
@@ -145,13 +146,13 @@ fn change(pace: Pace, scenario: &Scenario) -> Result<Duration, String> {
     };
     let sync = scenario.sync_time;
     let stored = scenario.storage_sync_time.unwrap_or(sync);
-    // A storage that fences reads keeps their tokens, too.
+    // A storage that fences reads also syncs their tokens.
     let data = messages(4, scenario.workload.storage_timeout).saturating_add(stored * 2);
-    // To ask whose the lock is takes as long as to take it.
+    // An ownership query takes as long as an acquire.
     let rounds = scenario.workload.depth + u32::from(scenario.workload.asks_owner);
     let lock = messages(pace.messages, pace.repeat).saturating_mul(rounds);
-    // A request waits for its own sync and for the one under way, and so does what servers say to each other about it.
-    // Each inner hold takes two requests.
+    // A request waits for the sync in progress and for its own, as do the messages that servers
+    // exchange about it. Each nested hold takes two requests.
     let requests = rounds + scenario.workload.depth.saturating_sub(1);
     let syncs = pace.messages.saturating_sub(2).max(2).saturating_mul(requests);
     Ok(data.saturating_add(lock).saturating_add(sync.saturating_mul(syncs)))
@@ -167,14 +168,14 @@ fn lost(scenario: &Scenario) -> Result<u32, String> {
     }
 }
 
-/// The mean time for which a request is repeated until it and its answer come through.
+/// Returns the mean time spent on retries until both a request and its reply are delivered.
 fn repeated(repeat: Duration, lost: u32) -> Duration {
     let through = (100 - lost) * (100 - lost);
     repeat.saturating_mul(10_000 - through) / through
 }
 
-/// The time that one request may take longer than the others: one in a hundred thousand is repeated
-/// for eleven times as long as the mean.
+/// Returns the allowance for one unusually slow request: about one in 100,000 is retried for eleven
+/// times the mean.
 fn unlucky(pace: Pace, scenario: &Scenario) -> Result<Duration, String> {
     let repeat = pace.repeat.max(scenario.workload.storage_timeout);
     Ok(repeated(repeat, lost(scenario)?).saturating_mul(11))

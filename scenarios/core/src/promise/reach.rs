@@ -9,8 +9,9 @@ use std::borrow::Cow;
 use std::iter;
 use std::time::Duration;
 
-/// The scenario with every strike of a recurring fault as a fault of its own. One that leaves nodes alone for less time than it
-/// strikes them counts as one without end: a process that stands still for most of the time gets nothing done.
+/// Expands each recurring fault into one fault per injection. A fault that is active for more than
+/// half of its period is treated as lasting until the heal, because a process that is paused most
+/// of the time makes no progress.
 pub(super) fn with_each_strike(scenario: &Scenario) -> Cow<'_, Scenario> {
     if scenario.faults.iter().all(|fault| fault.when.every().is_none()) {
         return Cow::Borrowed(scenario);
@@ -33,7 +34,7 @@ pub(super) fn with_each_strike(scenario: &Scenario) -> Cow<'_, Scenario> {
     Cow::Owned(Scenario { faults, ..scenario.clone() })
 }
 
-/// A part of the system.
+/// A kind of node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum NodeKind {
     Clients,
@@ -41,14 +42,14 @@ pub(super) enum NodeKind {
     Storage,
 }
 
-/// Says whether a fault of nodes can strike one of this part. Faults of links strike no node.
+/// Returns true if a fault can target a node of this kind. Link faults target no node.
 pub(super) fn reaches(fault: &Fault, part: NodeKind) -> bool {
     let targets = fault.kind.on_nodes();
     targets.is_some_and(|targets| targets.0.iter().any(|target| can_be(*target, &fault.when, part)))
 }
 
-/// Says whether a fault needs servers: it waits for an event of theirs, or strikes nobody else, or has
-/// nobody else on one side of a cut.
+/// Returns true if a fault requires servers: it is triggered by a server event, targets only
+/// servers, or has only servers on one side of a cut.
 pub fn is_for_servers(fault: &Fault) -> bool {
     let needs_servers = |event: Trigger| event.is_told_by_servers() || event.is_seen_in_states();
     let waits = fault.when.event().is_some_and(|(event, _)| needs_servers(event));
@@ -88,7 +89,7 @@ fn can_be(target: Target, when: &StrikeTime, part: NodeKind) -> bool {
     }
 }
 
-/// The part of the system at which an event is seen.
+/// Returns the kind of node at which an event occurs.
 fn seen_at(event: Trigger) -> NodeKind {
     if matches!(event, Trigger::Read | Trigger::Written | Trigger::Rejected) {
         NodeKind::Storage
@@ -99,8 +100,9 @@ fn seen_at(event: Trigger) -> NodeKind {
     }
 }
 
-/// For how long a node of this part can stand still. A fault that waits for an event may follow
-/// right on another one; those at known times do so only where they touch.
+/// Returns the longest continuous pause of a node of this kind. A fault triggered by an event may
+/// directly follow any other, so all durations are then summed. Faults at fixed times add up only
+/// if they overlap or adjoin.
 pub(super) fn standstill(scenario: &Scenario, part: NodeKind) -> Duration {
     let stands = |fault: &&Fault| fault.kind.harm().stands_still && reaches(fault, part);
     let standing: Vec<(Option<Duration>, Duration)> =
@@ -122,7 +124,7 @@ pub(super) fn standstill(scenario: &Scenario, part: NodeKind) -> Duration {
     longest
 }
 
-/// The beginning of a fault, if that is known, and its longest duration.
+/// Returns the start time of a fault, if it is known, and its maximum duration.
 fn window(fault: &Fault, scenario: &Scenario) -> (Option<Duration>, Duration) {
     let begins = fault.when.moment();
     let left = scenario.heal_at.saturating_sub(begins.unwrap_or_default());

@@ -1,4 +1,4 @@
-//! Every assumption, on both sides of its border.
+//! Tests each assumption just inside and just outside its limit.
 
 use super::*;
 use crate::scenario::KnownLocks;
@@ -36,7 +36,7 @@ fn on(event: &str, fault: &str) -> String {
 }
 
 #[test]
-fn a_pause_of_a_client() {
+fn the_client_pause_limit_applies_only_to_clients() {
     let two = Assumption::ClientPauseAtMost(seconds(2));
     let pause = |target: &str, lasting: &str| {
         format!("pause = {{ target = \"{target}\", for = \"{lasting}\" }}")
@@ -53,7 +53,7 @@ fn a_pause_of_a_client() {
     for target in ["servers", "server 1", "leader", "minority", "majority", "storage"] {
         kept(two, &at("1s", &pause(target, "3s")));
     }
-    // Until the heal, at 30 s.
+    // Without a duration, the pause lasts until the heal at 30 s.
     kept(two, &at("28s", "pause = { target = \"holder\" }"));
     broken(
         two,
@@ -85,7 +85,7 @@ fn pauses_that_may_adjoin_add_up() {
 }
 
 #[test]
-fn the_subject_of_an_event_is_of_one_kind() {
+fn the_subject_of_each_event_is_exactly_one_kind_of_node() {
     let pause = "pause = { target = \"subject\", for = \"3s\" }";
     for event in Trigger::ALL {
         let kind = |assumption| held_against(assumption, &on(event.name(), pause)).is_err();
@@ -97,7 +97,7 @@ fn the_subject_of_an_event_is_of_one_kind() {
 }
 
 #[test]
-fn a_pause_of_a_server() {
+fn the_server_pause_limit_includes_disk_stalls_and_syncs() {
     let one = Assumption::ServerPauseAtMost(seconds(1));
     kept(one, &at("1s", "pause = { target = \"servers\", for = \"1s\" }"));
     kept(one, &at("1s", "pause = { target = \"clients\", for = \"2s\" }"));
@@ -108,7 +108,7 @@ fn a_pause_of_a_server() {
 }
 
 #[test]
-fn the_usual_delay_of_a_message() {
+fn the_typical_delay_limit_ignores_faults() {
     let most = Assumption::UsualDelayAtMost(Duration::from_millis(110));
     kept(most, &at("1s", "delay = { by = \"2s\" }"));
     kept(most, "network = { delay = \"110ms\" }");
@@ -117,7 +117,7 @@ fn the_usual_delay_of_a_message() {
 }
 
 #[test]
-fn the_usual_loss_of_messages() {
+fn the_base_loss_limit_ignores_faults() {
     let most = Assumption::UsualLossAtMostPercent(5);
     kept(most, &at("1s", "loss = { percent = 50 }"));
     kept(most, "network = { loss_percent = 5 }");
@@ -128,7 +128,7 @@ fn the_usual_loss_of_messages() {
 }
 
 #[test]
-fn the_delay_of_a_message() {
+fn the_maximum_delay_includes_links_faults_and_storage_stalls() {
     let most = Assumption::DelayAtMost(Duration::from_millis(110));
     let slow = |by: &str| at("1s", &format!("delay = {{ by = \"{by}\" }}"));
     kept(most, &slow("100ms"));
@@ -156,7 +156,7 @@ fn the_delay_of_a_message() {
 }
 
 #[test]
-fn the_rate_of_a_clock() {
+fn the_clock_drift_limit_applies_in_both_directions() {
     let ten = Assumption::ClockRateWithinPercent(10);
     let rate = |percent: u32| {
         at("1s", &format!("clock-rate = {{ target = \"all\", percent = {percent} }}"))
@@ -171,7 +171,7 @@ fn the_rate_of_a_clock() {
 }
 
 #[test]
-fn clocks_that_jump() {
+fn jumps_strobes_and_freezes_count_against_the_clock_jump_limit() {
     let never = Assumption::ClocksJumpAtMost(Duration::ZERO);
     let jump =
         |target: &str| at("1s", &format!("clock-jump = {{ target = \"{target}\", by = \"+1s\" }}"));
@@ -196,7 +196,7 @@ fn clocks_that_jump() {
 }
 
 #[test]
-fn disks_that_forget() {
+fn server_data_loss_violates_the_disk_assumptions() {
     let crash = |target: &str, disk: &str| {
         let crash = format!("{{ target = \"{target}\", for = \"1s\", disk = \"{disk}\" }}");
         at("1s", &format!("crash = {crash}"))
@@ -218,7 +218,7 @@ fn disks_that_forget() {
 }
 
 #[test]
-fn a_storage_that_forgets() {
+fn storage_data_loss_violates_the_storage_assumption() {
     let crash = |target: &str, disk: &str| {
         let crash = format!("{{ target = \"{target}\", for = \"1s\", disk = \"{disk}\" }}");
         at("1s", &format!("crash = {crash}"))
@@ -240,7 +240,7 @@ fn a_storage_that_forgets() {
 }
 
 #[test]
-fn nodes_that_stay_down_for_ever() {
+fn permanent_crashes_count_against_the_limit_on_lost_nodes() {
     let gone =
         |target: &str| at("1s", &format!("crash = {{ target = \"{target}\", for = \"ever\" }}"));
     let [none, one, two] = [0, 1, 2].map(Assumption::ServersGoneAtMost);
@@ -263,9 +263,10 @@ fn nodes_that_stay_down_for_ever() {
     assert!(held_against(Assumption::StorageComesBack, &gone("storage")).is_err());
 }
 
-/// Three clients ask again each second: a server must need less than half of that for all of them.
+/// Three clients each retry once per second, and a server must handle all three requests within
+/// half a second.
 #[test]
-fn a_server_has_time_for_what_clients_repeat() {
+fn a_server_must_keep_up_with_client_retries() {
     let pace = Pace {
         recovery: seconds(2),
         messages: 2,
@@ -285,9 +286,9 @@ fn a_server_has_time_for_what_clients_repeat() {
     assert!(why.contains("a server needs 501ms to handle one request per client"), "{why}");
 }
 
-/// Messages take 10 ms, and a turn 300 ms and ten messages.
+/// Each message takes 10 ms, and a turn takes 300 ms plus ten messages.
 #[test]
-fn the_time_that_clients_need_for_their_turns() {
+fn the_progress_bound_must_cover_the_turns_of_all_clients() {
     let pace = Pace {
         recovery: seconds(2),
         messages: 6,
@@ -308,14 +309,14 @@ fn the_time_that_clients_need_for_their_turns() {
         let why = beyond.expect_err("a millisecond is missing");
         assert!(why.contains(": a grant may take "), "{why}");
     };
-    // Recovery, what the storage never heard, the break of a client, and one turn for each of three clients.
+    // Recovery, a storage timeout, a client's retry delay, and one turn for each of three clients.
     border(pace, 2_000 + 500 + 150 + 3 * 400, "");
     border(pace, 2_000 + 500 + 150 + 3 * 460, "depth = 2");
-    // Who has patience for less than two turns leaves the line, and has a turn by chance.
+    // A waiter that times out within two turns leaves the queue, so the next owner is random.
     let hasty = Pace { patience: Duration::from_millis(799), ..pace };
     border(hasty, 2_500 + 10 * 3 * 400, "retry = \"0s\"");
     border(hasty, 2_500 + 799 + 10 * 3 * 800, "retry = \"799ms\"");
-    // Whoever asks every 600 ms finds a lock free that is left alone for 200 ms.
+    // A client that polls every 600 ms needs the lock to stay free for 200 ms.
     let polls = Pace { line: false, poll: Some(Duration::from_millis(600)), ..pace };
     border(polls, 2_500 + 10 * 3 * 500, "retry = \"0s\"\nthink = \"200ms\"");
     let unfair = held_against(
@@ -330,7 +331,7 @@ fn the_time_that_clients_need_for_their_turns() {
 }
 
 #[test]
-fn processes_that_die() {
+fn a_crash_violates_only_the_assumption_for_its_kind_of_node() {
     let crash = |target: &str| at("1s", &format!("crash = {{ target = \"{target}\" }}"));
     kept(Assumption::ServersStayUp, &crash("holder"));
     kept(Assumption::ClientsStayUp, &crash("servers"));
@@ -344,7 +345,7 @@ fn processes_that_die() {
 }
 
 #[test]
-fn a_network_that_misbehaves() {
+fn partitions_loss_and_duplication_violate_the_network_assumptions() {
     let (cut, loss, double) =
         (Assumption::NoPartition, Assumption::NoLoss, Assumption::NoDuplication);
     let calm = at("1s", "delay = { by = \"1s\" }");
@@ -366,7 +367,7 @@ fn a_network_that_misbehaves() {
 }
 
 #[test]
-fn fences() {
+fn fencing_must_be_at_least_as_strong_as_assumed() {
     let writes = Assumption::FencingAtLeast(Fencing::Writes);
     let both = Assumption::FencingAtLeast(Fencing::ReadsAndWrites);
     kept(writes, "fencing = \"writes\"");
@@ -382,7 +383,7 @@ fn fences() {
 }
 
 #[test]
-fn how_long_and_how_many() {
+fn hold_time_and_client_count_must_be_within_their_limits() {
     let one = Assumption::HoldAtMost(seconds(1));
     kept(one, "[workload]\nhold = \"1s\"");
     broken(
@@ -397,7 +398,7 @@ fn how_long_and_how_many() {
 }
 
 #[test]
-fn a_promise_is_as_good_as_all_of_its_assumptions() {
+fn a_promise_applies_only_if_all_its_assumptions_hold() {
     let promise = Promise::of(
         Guarantee::MutualExclusion,
         [Assumption::NoLoss, Assumption::ClientPauseAtMost(seconds(1))],

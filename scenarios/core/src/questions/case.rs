@@ -39,7 +39,7 @@ fn handover_ms(base: &Scenario) -> u64 {
 pub(super) struct Load {
     /// The number of the holder's jobs that faults are aimed at.
     pub(super) jobs: u64,
-    /// Whether it goes on with further jobs, as its rivals do.
+    /// Whether the holder continues with further jobs, as its rivals do.
     pub(super) continues: bool,
     /// The holder's idle time before each job.
     pub(super) idle_ms: u64,
@@ -47,7 +47,8 @@ pub(super) struct Load {
     pub(super) rivals: u64,
     /// A rival's shortest idle time before each job.
     pub(super) rival_idle_ms: u64,
-    /// The most that is randomly added to that. Without it, the rivals' first requests collide.
+    /// The maximum random time added to `rival_idle_ms`. Without it, the rivals' first requests
+    /// collide.
     pub(super) jitter_ms: u64,
     pub(super) rival_job_ms: u64,
 }
@@ -111,7 +112,8 @@ impl Case {
         Scenario { name: self.name(), about, ..self.unnamed(base) }
     }
 
-    /// Like [`scenario`](Self::scenario), without the texts. Its own faults come first.
+    /// Like [`scenario`](Self::scenario), without the name and description. The case's own faults
+    /// come first.
     pub(super) fn unnamed(&self, base: &Scenario) -> Scenario {
         let millis = Duration::from_millis;
         let load = &self.load;

@@ -1,4 +1,4 @@
-//! The fixed scenarios of each question, which every lock runs beside the catalogue.
+//! The fixed scenarios of each question, which every lock runs in addition to the catalogue.
 //!
 //! Baselines record them by name and hash, so they must not change. A violation in one of them
 //! counts for its row, but only a search can make a row safe.
@@ -78,7 +78,8 @@ pub struct FixedCase {
     pub is_basic: bool,
 }
 
-/// Times never shrink with the lease, because elections and timeouts do not.
+/// Returns the unit of a scenario's times. It is at least the default lease, because elections and
+/// timeouts do not shrink with the lease.
 fn scale(lease: Option<Duration>) -> Duration {
     lease.unwrap_or(DEFAULT_LEASE).max(DEFAULT_LEASE)
 }
@@ -100,7 +101,7 @@ enum Job {
     Short,
     /// It ends well within the lease, and the rivals wait for it.
     Medium,
-    /// The same, and it is the first job, so a server that forgets it issues its token again.
+    /// Like `Medium`, but it is the first job, so a server that forgets it issues its token again.
     First,
     /// It outlasts the lease.
     Long,
@@ -263,7 +264,7 @@ impl Variant {
         Self { scenario }
     }
 
-    /// Returns its scenario with fencing. That one ends sooner.
+    /// Returns its scenario with fencing, and with a shorter progress bound and settle time.
     fn fenced(&self, lease: Duration) -> Scenario {
         let scenario = self.scenario.clone().fencing(Fencing::ReadsAndWrites);
         scenario.progress_within(lease * 6 / 10).settle(lease * 61 / 100)
@@ -327,7 +328,7 @@ fn cut(from: Target, to: &[Target], lasting: FaultDuration) -> FaultSpec {
     Cut { from: from.into(), to: Targets(to.to_vec()), one_way: false, reset: None, lasting }.into()
 }
 
-/// Drops the messages that are on their way from the first server to the others.
+/// Drops the messages in flight from the first server to the others.
 fn unreplicated() -> FaultSpec {
     cut(FIRST, &[Target::Servers], DOWNTIME)
 }

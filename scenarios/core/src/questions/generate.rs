@@ -196,7 +196,7 @@ impl Space<'_> {
         Moment { event: Some((event, nth)), after_ms: rng.between(0, latest) }
     }
 
-    /// Moves a case whose shapes belong to the space within all its other bounds.
+    /// Clamps a case to the bounds of the space. Its shapes must already belong to the space.
     pub(super) fn confine(&self, mut case: Case) -> Case {
         let setup = self.subject.setup;
         let load = &mut case.load;

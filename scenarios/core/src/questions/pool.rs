@@ -20,7 +20,8 @@ pub(super) struct Candidate {
 }
 
 impl Pool {
-    /// Adds a candidate. It ranks before its equals, so that the search moves on.
+    /// Adds a candidate. It ranks above others with the same score, so that the search keeps
+    /// exploring.
     pub(super) fn add(&mut self, candidate: Candidate) {
         let rank = self.0.partition_point(|known| known.score > candidate.score);
         match self.0.iter().position(|known| are_alike(&known.case, &candidate.case)) {

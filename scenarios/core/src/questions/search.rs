@@ -23,7 +23,7 @@ const SEEDS: u64 = 100_000;
 /// The number of runs of a search that are continued until all the lock's timeouts have passed.
 const LONG_RUNS: u32 = 6;
 
-/// The number of runs after which a fault that the lock has never noticed is given up.
+/// The number of runs after which the search stops if the fault has never taken effect.
 const UNAFFECTED_RUNS: u64 = 80;
 
 /// The average number of events that a run may simulate. With the default lease, a run of Raft
@@ -60,8 +60,8 @@ impl Subject<'_> {
         Search::new(Space::new(question, self), 0).evidence
     }
 
-    /// Searches a row with about this many runs. `go_on` is called before each case, and can end
-    /// the search.
+    /// Searches a row with about this many runs. `go_on` is called before each case, and stops the
+    /// search by returning false.
     pub fn search(
         &self,
         question: Question,
@@ -186,7 +186,8 @@ impl<'a> Search<'a> {
             return;
         }
         self.evidence.affected_runs += 1;
-        // A harm is best shown with the storage that it is about, where it may also be worse.
+        // If the run shows a new worst result for the other fencing mode, repeat it in that mode,
+        // where the result may be even worse.
         let is_fenced = !trial.case.is_fenced;
         let known = self.safety(is_fenced).map(|it| it.harm.as_ref().map(|it| it.result));
         if known.is_some_and(|known| trial.harm(is_fenced) > known) {
@@ -274,7 +275,7 @@ impl<'a> Search<'a> {
         }
         let trial = self.await_clients(trial);
         let Some(mut stall) = self.stall(&trial, None) else { return };
-        // A control can only shorten the stall, so only a new record needs one.
+        // Subtracting the control run can only shorten the stall, so only a new maximum needs one.
         if Some(stall) > self.worst_stall() {
             let Some(result) = self.controlled_stall(&trial) else { return };
             Worst::keep(&mut self.evidence.stall, Some(Worst { result, run: trial.id() }));
@@ -328,7 +329,8 @@ impl<'a> Search<'a> {
         let usual = control.map_or(0, |control| control.waits(trial.onset()).longest_ms);
         let Subject { patience_ms, exchange_ms, .. } = *self.space.subject;
         if waits.pending_ms >= patience_ms * 3 / 4 && trial.case.watch_ms >= patience_ms / 2 {
-            // A client that only loses to others, and waits for long even without the fault, starves.
+            // A client that waits long even without the fault, while others are still granted the
+            // lock, is starved rather than stalled.
             let waits_anyway = usual > trial.case.load.job_ms + patience_ms / 10;
             let starves = waits_anyway && trial.still_grants(patience_ms / 2);
             return (!starves).then_some(Stall::Endless);

@@ -171,7 +171,7 @@ impl<'a> Space<'a> {
         self.regions().iter().flat_map(cut).collect()
     }
 
-    /// Up to three groups of nodes have wrong clocks, and the holder may be partitioned.
+    /// Up to three groups of nodes have clock faults, and the holder may be partitioned.
     fn clock_slots(&self, actions: [Action; 2]) -> Vec<Vec<Shape>> {
         let servers = self.splits().into_iter().flat_map(|(it, _)| [it, Servers, Holder]);
         let groups = servers.chain([Holder, Rivals]);

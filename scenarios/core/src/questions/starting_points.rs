@@ -9,7 +9,7 @@ use super::space::Space;
 use super::step::Action;
 use std::sync::LazyLock;
 
-/// Shorter times are about messages and not about the lease, so they do not grow with it.
+/// Times below this depend on message delays rather than on the lease, so they are not scaled.
 const FIXED_BELOW_MS: u64 = 200;
 
 /// Each line has a seed and the name of a case. A short search runs only the first of each row.

@@ -25,9 +25,9 @@ pub(super) enum Action {
     Restart,
     /// The machine loses power and restarts.
     Reboot,
-    /// The process is killed for good.
+    /// The process is killed permanently.
     Exit,
-    /// The machine loses power for good.
+    /// The machine loses power permanently.
     Vanish,
     /// The machine restarts with an empty disk.
     Wipe,
@@ -59,7 +59,7 @@ pub(super) enum Group {
     Server(ServerId),
     Leader,
     Followers,
-    /// The followers that the leader can do without.
+    /// The followers that the leader does not need for a majority.
     Spare,
     /// The leader and the followers that it needs for a majority.
     Quorum,

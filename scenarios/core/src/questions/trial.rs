@@ -244,8 +244,8 @@ impl Trial {
         self.outcome.bites.iter().filter_map(|effect| effect.struck).min().unwrap_or(Time::ZERO)
     }
 
-    /// Returns the waits from this time on. A holder that is itself paused, dead or cut off is
-    /// left out, because no lock could serve it.
+    /// Returns the waits from this time on. A holder that is itself paused, crashed or partitioned
+    /// is excluded, because no lock could serve it.
     pub(super) fn waits(&self, from: Time) -> Waits {
         let is_victim =
             |side: &[Group]| side.contains(&Group::Holder) && !side.contains(&Group::Rivals);

@@ -62,7 +62,7 @@ impl Preset {
     }
 
     fn set(&mut self, lock: &Description, key: &str, text: &str) -> Result<(), String> {
-        // The lock can say why it does not run on so few servers.
+        // Check with the lock first, because it can explain why it rejects this number of servers.
         if let (SERVERS, Ok(count @ 1..100)) = (key, text.parse()) {
             lock.check(&SettingsTable::new(), Some(count))
                 .map_err(|(key, why)| format!("`{key}` {why}"))?;

@@ -32,13 +32,13 @@ impl RegisteredLock {
         self.preset.as_ref()?.lease()
     }
 
-    /// Returns it in a deployment.
+    /// Returns a copy of this lock in the given deployment.
     #[must_use]
     pub fn deployed(&self, deployment: &Deployment) -> Self {
         Self { deployment: deployment.clone(), ..self.clone() }
     }
 
-    /// Returns it under another name, which only reports use.
+    /// Returns a copy of this lock under another name, which only reports use.
     #[must_use]
     pub fn labelled(&self, name: String) -> Self {
         let own = self.preset.as_deref().cloned();
@@ -79,7 +79,7 @@ impl RegisteredLock {
     ///
     /// # Errors
     ///
-    /// If its settings do not go together.
+    /// Fails if its settings are incompatible.
     pub fn settings(&self, scenario: &Scenario) -> Result<SettingsTable, String> {
         let lock = &self.description;
         let scenario = self.configure(scenario);
@@ -89,7 +89,7 @@ impl RegisteredLock {
         built.map(|it| (lock.fields)(&it)).map_err(|(key, why)| format!("`{key}` {why}"))
     }
 
-    /// Returns a scenario with the settings in its name.
+    /// Applies the settings in the lock's name to a scenario.
     pub(crate) fn configure(&self, scenario: &Scenario) -> Scenario {
         self.preset.as_ref().map_or_else(|| scenario.clone(), |preset| preset.apply(scenario))
     }
@@ -164,7 +164,7 @@ impl Registry {
         &self.deployment
     }
 
-    /// Returns it with other locks.
+    /// Returns a registry with the same limits and deployment, but with these locks.
     #[must_use]
     pub fn with_entries(&self, entries: Vec<RegisteredLock>) -> Self {
         Self { entries, budget: self.budget, deployment: self.deployment.clone() }

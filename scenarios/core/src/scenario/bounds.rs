@@ -46,7 +46,7 @@ pub(super) const SECTIONS: NumberBounds = up_to(
     "Number of critical sections per client; unlimited if omitted.",
 );
 
-/// Those at the top of a file and in `[workload]`.
+/// The bounds of the top-level and `[workload]` numbers.
 const OWN: [NumberBounds; 10] = [
     SERVERS,
     CLIENTS,

@@ -91,7 +91,7 @@ pub(super) fn check(
     })
 }
 
-/// Puts a budget in the place of what a file says.
+/// Overrides the file's event and memory limits.
 fn replace_budget(form: &mut Form, budget: RunBudget) {
     if let Some(most) = budget.most_events {
         form.most_events = placed(most);
@@ -101,7 +101,7 @@ fn replace_budget(form: &mut Form, budget: RunBudget) {
     }
 }
 
-/// Takes out of a scenario what it says of other locks than these.
+/// Removes the expectations, goals and settings that refer to locks other than these.
 fn pass_over_others(form: &mut Form, locks: &KnownLocks<'_>) {
     let names = locks.names();
     let is_known = |name: &Spanned<String>| names.contains(&name.as_ref().as_str());
@@ -152,7 +152,7 @@ fn counts(form: &Form) -> Result<(), FormError> {
     form.workload.as_ref().check()
 }
 
-/// Refuses a scenario whose nodes alone take more memory than a run may use.
+/// Rejects a scenario whose nodes alone need more memory than the run's limit.
 fn has_room(form: &Form) -> Result<(), FormError> {
     let (clients, most) = (*form.clients.as_ref(), *form.most_memory.as_ref());
     let needed = least_memory(clients);
@@ -186,7 +186,7 @@ fn phases(
             humantime::format_duration(bound),
             humantime::format_duration(lasts),
         );
-        // A file that sets only one of them is wrong there.
+        // If the file sets only one of the two keys, point at that one.
         let place = [within.span(), settle.span()].into_iter().find(|span| !span.is_empty());
         let wrong = FormError::new(place.unwrap_or_default(), text);
         return Err(wrong.help("make `settle` longer than `progress_within`"));
@@ -212,10 +212,10 @@ fn network(network: &Spanned<Network>) -> Result<(), FormError> {
     Ok(())
 }
 
-/// The number of times that a fault may come again.
+/// The maximum number of injections of a recurring fault.
 const MOST_STRIKES: u128 = 1_000;
 
-/// A fault strikes before the heal, and is over by then.
+/// Checks that a fault starts and ends by the heal, and does not recur too often.
 fn strikes_and_heals(fault: &Spanned<Fault>, heal_at: Duration) -> Result<(), FormError> {
     let Fault { when, kind } = fault.as_ref();
     let begins = when.delay();
@@ -246,7 +246,7 @@ fn strikes_and_heals(fault: &Spanned<Fault>, heal_at: Duration) -> Result<(), Fo
     Ok(())
 }
 
-/// A fault strikes nodes that can exist.
+/// Checks that the nodes that a fault names can exist.
 fn names_nodes(fault: &Spanned<Fault>, clients: usize) -> Result<(), FormError> {
     let Fault { when, kind } = fault.as_ref();
     let mut named: Vec<&Target> = kind.targets().into_iter().flat_map(|group| &group.0).collect();

@@ -27,7 +27,7 @@ use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeString, DeTable, DeValue};
 
-/// The key that stands for all that a lock promises in a scenario.
+/// The key that stands for all guarantees that a lock promises in a scenario.
 pub(super) const PROMISED: &str = "promised";
 
 /// The exceptions to the promises of a lock in a scenario.
@@ -147,7 +147,8 @@ fn text(value: &Spanned<DeValue<'_>>) -> Result<String, FormError> {
 }
 
 impl Exceptions {
-    /// Takes in one line: a guarantee, or all that is promised, and what becomes of it.
+    /// Adds one line of the file: the expected verdict for a guarantee, or for all promised
+    /// guarantees.
     pub(super) fn say(
         &mut self,
         key: &Spanned<String>,
@@ -179,7 +180,7 @@ impl Exceptions {
         own.or(self.promised.filter(|_| promised))
     }
 
-    /// Takes in what another says, unless it is about the same.
+    /// Merges other exceptions into these. Fails if both have an entry for the same key.
     fn join(&mut self, other: Self) -> Result<(), String> {
         for (guarantee, becomes) in other.guarantees {
             if self.guarantees.insert(guarantee, becomes).is_some() {

@@ -79,7 +79,7 @@ pub(super) struct Form {
     pub(super) sometimes: Named<Sometimes>,
 }
 
-/// The value of a key of `[sometimes]`: a goal of all, or the goals of one protocol.
+/// A value in `[sometimes]`: a goal for all locks, or a table of goals for one lock.
 #[derive(Serialize)]
 #[serde(untagged)]
 pub(super) enum Sometimes {
@@ -183,7 +183,7 @@ impl Default for WorkloadForm {
 }
 
 impl WorkloadForm {
-    /// Checks that the types cannot make.
+    /// Validates the constraints that the field types cannot express.
     pub(super) fn check(&self) -> Result<(), FormError> {
         let counts = [
             (LOCKS, Some(&self.locks)),

@@ -82,7 +82,7 @@ fn path_to<'a>(span: &Range<usize>, table: &'a DeTable<'_>) -> Option<Vec<&'a st
     })
 }
 
-/// Says where a key belongs, if another table accepts it.
+/// Returns a message that names the right table for a key, if another table accepts it.
 fn misplaced(path: &[&str], locks: &KnownLocks<'_>) -> Option<String> {
     let (key, tables) = path.split_last()?;
     if ["goal", "goals"].contains(key) {

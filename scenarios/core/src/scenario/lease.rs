@@ -13,7 +13,7 @@ fn text(lease: Duration) -> String {
     humantime::format_duration(lease).to_string()
 }
 
-/// The only setting of real code, with this description.
+/// Returns the `lease` setting with this description. It is the only setting that real code has.
 #[doc(hidden)]
 pub fn lease_setting(about: &str) -> Setting {
     Setting {
@@ -31,13 +31,13 @@ impl LockSettings {
         locklab_sim::text::parse_duration(self.get(LEASE)?.as_str()?).ok()
     }
 
-    /// The lease of all locks, or that of a scenario that sets none.
+    /// Returns the lease of all locks, or the default lease if none is set.
     #[doc(hidden)]
     pub fn lease_or_default(&self) -> Duration {
         self.lease().unwrap_or(DEFAULT_LEASE)
     }
 
-    /// Sets the lease of all locks, in place of any that single locks have.
+    /// Sets the lease of all locks, and removes any per-lock leases.
     #[doc(hidden)]
     pub fn set_lease(&mut self, lease: Duration) {
         self.set_everywhere(LEASE, text(lease));

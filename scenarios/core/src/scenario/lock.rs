@@ -58,7 +58,7 @@ impl LockSettings {
         self.all.insert(key.into(), value.into());
     }
 
-    /// Sets a value for every lock, whatever is said of single ones.
+    /// Sets a value for every lock, and removes any per-lock values of that key.
     pub(super) fn set_everywhere(&mut self, key: &str, value: impl Into<Value>) {
         self.unset_everywhere(key);
         self.set(key, value);
@@ -83,7 +83,8 @@ impl LockSettings {
             .flat_map(|(name, table)| table.keys().map(|key| (name.as_str(), key.as_str())))
     }
 
-    /// These settings, but for what the others say, of however many locks.
+    /// Returns these settings overridden by `others`. A value that `others` sets for all locks also
+    /// replaces per-lock values.
     #[must_use]
     pub(crate) fn with(&self, others: &Self) -> Self {
         let mut both = self.clone();
@@ -97,7 +98,7 @@ impl LockSettings {
         both
     }
 
-    /// Takes the values of these settings back that all locks have in common.
+    /// Removes these keys from the settings for all locks. Per-lock values are kept.
     pub(crate) fn unset(&mut self, keys: &[&str]) {
         self.all.retain(|key, _| !keys.contains(&key.as_str()));
     }
@@ -112,7 +113,7 @@ impl LockSettings {
         self.of.entry(name.into()).or_default().insert(key.into(), value.into());
     }
 
-    /// Returns it without the tables of the locks that a scenario does not list.
+    /// Returns these settings without the tables of locks that the scenario does not list.
     pub(crate) fn for_locks_of(&self, scenario: &Scenario) -> Self {
         let mut settings = self.clone();
         if !scenario.protocols.is_empty() {
@@ -197,7 +198,7 @@ impl LockSettings {
     }
 }
 
-/// Whether a lock has this setting, and it can have this value.
+/// Returns true if a lock has this setting and accepts this value for it.
 pub(super) fn takes(lock: &Description, key: &str, value: &Value) -> bool {
     lock.settings.iter().any(|setting| setting.key == key && setting.values.check(value).is_ok())
 }
@@ -210,13 +211,13 @@ fn is_listed(lock: &Description, listed: &[Spanned<String>]) -> bool {
     }
 }
 
-/// The name that stands for the locks of a lock's family.
+/// Returns the table name for a lock's family, such as `ttl-family`.
 pub fn family_of(lock: &Description) -> String {
     format!("{}{FAMILY}", lock.family)
 }
 
-/// Takes out what settings of fewer locks leave without a meaning: a lease for all locks is none for
-/// one that is said to have no lease.
+/// Removes the settings that a flag in a more specific table disables. For example, the common
+/// `lease` does not apply to a lock with `without_lease` set.
 fn without_voided<'a>(
     table: &mut SettingsTable,
     narrower: impl Iterator<Item = (&'a String, &'a Value)>,
@@ -234,17 +235,17 @@ fn without_voided<'a>(
 pub struct KnownLocks<'a> {
     all: Cow<'a, [Description]>,
     chosen: Option<BTreeSet<&'a str>>,
-    /// True if a scenario may speak of other locks as well, which is passed over.
+    /// True if references to unknown locks are ignored instead of rejected.
     among_others: bool,
     budget: RunBudget,
     /// The chosen locks with their settings and deployment, if those are known.
     registry: Option<&'a Registry>,
 }
 
-/// The shelf, described once.
+/// The descriptions of the built-in locks.
 static SHELF: LazyLock<Vec<Description>> = LazyLock::new(profiles::builtin_locks);
 
-/// The locks of this program, and those on the shelf that it does not know by another meaning.
+/// The program's own locks, and the built-in locks that they do not replace.
 static OF_PROGRAM: RwLock<Option<&'static [Description]>> = RwLock::new(None);
 
 impl KnownLocks<'static> {
@@ -271,13 +272,13 @@ impl KnownLocks<'static> {
 }
 
 impl<'a> KnownLocks<'a> {
-    /// These locks, described elsewhere.
+    /// Creates the set from borrowed descriptions.
     pub(crate) fn borrowed(all: &'a [Description]) -> Self {
         let budget = RunBudget::default();
         Self { all: Cow::Borrowed(all), chosen: None, among_others: false, budget, registry: None }
     }
 
-    /// These locks.
+    /// Creates the set from these descriptions.
     pub fn of(all: Vec<Description>) -> Self {
         let budget = RunBudget::default();
         Self { all: Cow::Owned(all), chosen: None, among_others: false, budget, registry: None }
@@ -330,16 +331,15 @@ impl<'a> KnownLocks<'a> {
         known
     }
 
-    /// The same for scenarios that speak of other locks as well: what they say of those is passed
-    /// over.
+    /// Makes scenarios ignore references to unknown locks instead of rejecting them.
     #[must_use]
     #[doc(hidden)]
     pub fn among_others(self) -> Self {
         Self { among_others: true, ..self }
     }
 
-    /// Returns true if a scenario can have this setting for all of its locks: some of them has it, and is not said to
-    /// be without it.
+    /// Returns true if a scenario can set this key for all locks: at least one of its locks has the
+    /// setting, and no flag disables it.
     pub(super) fn can_set(&self, key: &str, scenario: &Scenario) -> bool {
         let is_meant = |lock: &&Description| scenario.lists_lock(lock);
         let is_void = |lock: &Description| {
@@ -351,7 +351,7 @@ impl<'a> KnownLocks<'a> {
         known.all.iter().filter(is_meant).any(|lock| lock.has(key) && !is_void(lock))
     }
 
-    /// Returns true if a scenario may speak of other locks as well.
+    /// Returns true if references to unknown locks are ignored.
     pub(super) fn are_among_others(&self) -> bool {
         self.among_others
     }
@@ -362,7 +362,7 @@ impl<'a> KnownLocks<'a> {
         Self { budget, ..self }
     }
 
-    /// The budget that goes before that of a scenario.
+    /// Returns the run limits that override a scenario's own.
     pub(super) fn budget(&self) -> RunBudget {
         self.budget
     }
@@ -372,17 +372,17 @@ impl<'a> KnownLocks<'a> {
         self.all.iter().find(|lock| lock.name == name)
     }
 
-    /// All of them.
+    /// Returns all known locks.
     pub(crate) fn all(&self) -> impl Iterator<Item = &Description> {
         self.all.iter()
     }
 
-    /// The names of all of them.
+    /// Returns the names of all known locks.
     pub fn names(&self) -> Vec<&'static str> {
         self.all.iter().map(|lock| lock.name).collect()
     }
 
-    /// Those that a scenario with this list of protocols is read for.
+    /// Returns the chosen locks to which a scenario with these `protocols` applies.
     fn readers(&self, listed: &[Spanned<String>]) -> Vec<&Description> {
         let is_chosen = |lock: &&Description| {
             self.chosen.as_ref().is_none_or(|chosen| chosen.contains(lock.name))
@@ -390,18 +390,18 @@ impl<'a> KnownLocks<'a> {
         self.listed(listed).filter(is_chosen).collect()
     }
 
-    /// Those that a scenario with this list of protocols is for.
+    /// Returns the known locks to which a scenario with these `protocols` applies.
     fn listed(&self, listed: &[Spanned<String>]) -> impl Iterator<Item = &Description> {
         self.all.iter().filter(|lock| is_listed(lock, listed))
     }
 
-    /// The names of those that have a setting.
+    /// Returns the names of the locks that have this setting.
     fn with_setting(&self, key: &str) -> Vec<&str> {
         self.all.iter().filter(|lock| lock.has(key)).map(|lock| lock.name).collect()
     }
 }
 
-/// `[lock]` as it stands in a file.
+/// The serialized form of `[lock]`.
 pub(super) type LockForm = Named<LockFormValue>;
 
 /// The value of a key of `[lock]`: a setting, or the settings of one lock or family.
@@ -464,7 +464,7 @@ impl<'de> Deserialize<'de> for LockFormValue {
     }
 }
 
-/// `[lock]` as a file has it.
+/// Converts settings to their serialized form.
 pub(super) fn form(settings: &LockSettings) -> LockForm {
     let placed = |key: &String| Spanned::new(0..0, key.clone());
     let all = settings.all.iter().map(|(key, value)| {

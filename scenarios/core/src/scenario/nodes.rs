@@ -55,7 +55,7 @@ pub struct ServerSettings {
 }
 
 impl ClientSettings {
-    /// The work of this client, if that is the one of all.
+    /// Returns the shared workload with this client's overrides applied.
     fn work(&self, all: &Workload) -> Workload {
         Workload {
             think: self.think.unwrap_or(all.think),
@@ -70,7 +70,7 @@ impl ClientSettings {
 }
 
 impl Scenario {
-    /// The work of all clients, with that of those that differ.
+    /// Returns the shared workload, including the workloads of clients that differ from it.
     pub(super) fn whole_workload(&self) -> Workload {
         let own = self.client.iter().map(|(client, own)| (*client, own.work(&self.workload)));
         let own = own.filter(|(_, work)| *work != self.workload);
@@ -78,7 +78,9 @@ impl Scenario {
         Workload { own, ..self.workload.clone() }
     }
 
-    /// The same once for each client that differs, as if all did as it does; and as it is, but for those.
+    /// Returns scenarios without per-client overrides: one in which all clients use the shared
+    /// workload, and one for each overridden client in which all clients use that client's
+    /// workload.
     pub(crate) fn as_if_all_were_alike(&self) -> Vec<Cow<'_, Self>> {
         if self.client.is_empty() {
             return vec![Cow::Borrowed(self)];
@@ -88,7 +90,7 @@ impl Scenario {
         own.chain([self.workload.clone()]).map(alike).map(Cow::Owned).collect()
     }
 
-    /// The nodes whose locks are set differently, with their settings.
+    /// Returns the nodes that have their own lock settings, with those settings.
     #[doc(hidden)]
     pub fn locks_of_nodes(&self) -> impl Iterator<Item = (NodeId, &LockSettings)> {
         let clients = self.client.iter().map(|(id, own)| (NodeId::Client(*id), &own.lock));
@@ -129,10 +131,10 @@ pub(super) struct ServerForm {
 #[serde(transparent)]
 struct SpanForm(#[serde(with = "span")] Span);
 
-/// Tables by the numbers of nodes.
+/// Tables keyed by node number.
 pub(super) type Numbered<T> = BTreeMap<Spanned<String>, T>;
 
-/// The settings of single nodes as a file has them.
+/// Converts the per-node settings to their serialized form.
 pub(super) fn forms(scenario: &Scenario) -> (Numbered<ClientForm>, Numbered<ServerForm>) {
     let placed = |number: u32| Spanned::new(0..0, number.to_string());
     let count = |number: u32| Spanned::new(0..0, number);
@@ -155,18 +157,18 @@ pub(super) fn forms(scenario: &Scenario) -> (Numbered<ClientForm>, Numbered<Serv
 pub(super) struct Others<'a> {
     /// The number of clients.
     pub(super) clients: usize,
-    /// The number of servers, if the scenario says one.
+    /// The number of servers, if the scenario sets it.
     pub(super) servers: Option<usize>,
     /// The settings of all locks.
     pub(super) lock: &'a LockSettings,
-    /// The locks that the scenario is for; none for all.
+    /// The locks to which the scenario applies; empty for all.
     pub(super) listed: &'a [Spanned<String>],
-    /// The locks that there are.
+    /// All known locks.
     pub(super) known: &'a KnownLocks<'a>,
 }
 
 impl Others<'_> {
-    /// The settings of single clients.
+    /// Validates the `[client.N]` tables.
     pub(super) fn clients(
         &self,
         forms: Numbered<ClientForm>,
@@ -193,7 +195,7 @@ impl Others<'_> {
         forms.into_iter().map(one).collect()
     }
 
-    /// The settings of single servers.
+    /// Validates the `[server.N]` tables.
     pub(super) fn servers(
         &self,
         forms: Numbered<ServerForm>,
@@ -210,7 +212,7 @@ impl Others<'_> {
     }
 }
 
-/// The number of a node, which is one of so many.
+/// Parses a node number, which must not exceed `of` if that is given.
 fn number(key: &Spanned<String>, kind: &str, of: Option<usize>) -> Result<u32, FormError> {
     let text = key.as_ref();
     let number = text.parse::<u32>().ok().filter(|number| *number > 0);

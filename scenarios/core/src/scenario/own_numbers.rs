@@ -80,17 +80,18 @@ impl OwnNumbers {
             return scenario;
         }
         scenario.clear_expectations();
-        // A scenario about locks without a lease stays one.
+        // Do not add a lease to a scenario whose locks have none.
         let lease = self.lease.filter(|_| KnownLocks::of_program().can_set(LEASE, &scenario));
         if let Some(lease) = lease {
             scenario.lock.set_lease(lease);
-            // Two leases may go by until somebody who waits is served.
+            // A waiter may need up to two leases to be granted the lock.
             let longer = lease.saturating_sub(DEFAULT_LEASE) * 2;
             scenario.settle += longer;
             scenario.progress_within += longer;
         }
         if let Some(hold) = self.hold {
-            // A fault waits for one of the first sections, and then everybody for those that are going on.
+            // A fault may be triggered by any of the first few critical sections, and waiters must
+            // then wait for the longer sections of other clients.
             let longer = hold.saturating_sub(scenario.workload.hold.longest);
             scenario.workload.hold = hold.into();
             scenario.heal_at += longer * SECTIONS;
@@ -122,7 +123,8 @@ impl OwnNumbers {
     }
 }
 
-/// Makes work take as many of these leases as it took of the usual one, and returns how much longer that is.
+/// Scales a hold time by the ratio of `lease` to the default lease, and returns the increase in its
+/// maximum.
 fn stretch(hold: &mut Span, lease: Duration) -> Duration {
     let before = hold.longest;
     let [shortest, longest] = [hold.shortest, before].map(|time| {
@@ -133,8 +135,9 @@ fn stretch(hold: &mut Span, lease: Duration) -> Duration {
     longest - before
 }
 
-/// Lets a pause that waits for the second section of the run wait for the second one of the last client, which takes a
-/// break of up to half a lease before it. In the first sections all sessions are new, and have their full time.
+/// Moves each event-triggered pause to the last client, and adds up to half a lease to that
+/// client's think time. Otherwise the pause would hit a new session, which still has its whole
+/// lease.
 fn pause_in_an_old_session(scenario: &mut Scenario, lease: Duration) {
     let last = ClientId::at(scenario.clients - 1);
     let (think, hold) = (scenario.workload.think, scenario.workload.hold);
@@ -149,7 +152,7 @@ fn pause_in_an_old_session(scenario: &mut Scenario, lease: Duration) {
     }
 }
 
-/// Lets every pause last so long, and the faults heal so much later that none is cut short.
+/// Sets the duration of every pause, and delays the heal so that none is cut short.
 fn with_pauses_of(pause: Duration, mut scenario: Scenario) -> Scenario {
     let mut longer = Duration::ZERO;
     for fault in &mut scenario.faults {
@@ -157,7 +160,7 @@ fn with_pauses_of(pause: Duration, mut scenario: Scenario) -> Scenario {
             if let FaultDuration::For(before) = known.lasting {
                 let more = pause.saturating_sub(before);
                 longer = longer.max(more);
-                // Between two pauses there is as much time as before.
+                // Keep the gap between recurring pauses unchanged.
                 if let StrikeTime::Recurring { every, .. } = &mut fault.when {
                     *every += more;
                 }
@@ -181,7 +184,7 @@ mod tests {
 
     const SECOND: Duration = Duration::from_secs(1);
 
-    /// Whether two owners worked at once when a holder stood still, in some of a few runs.
+    /// Returns true if a holder's pause violates mutual exclusion in any of a few runs.
     fn two_owners(numbers: &OwnNumbers) -> bool {
         let scenario = catalogue::find("gc-pause-past-lease").expect("it comes with Locklab");
         let scenario = numbers.put_into(scenario);
@@ -193,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lease_that_is_longer_than_the_pause_saves_and_a_shorter_one_does_not() {
+    fn mutual_exclusion_holds_only_if_the_lease_outlasts_the_pause() {
         let of = |lease, pause| OwnNumbers {
             lease: Some(SECOND * lease),
             pause: Some(SECOND * pause),
@@ -206,9 +209,8 @@ mod tests {
         assert!(two_owners(&of(60, 90)));
     }
 
-    /// A scenario that they are put into is one still, and says how long it takes.
     #[test]
-    fn every_scenario_of_the_catalogue_takes_them() {
+    fn every_catalogue_scenario_stays_valid_with_overrides() {
         let numbers = OwnNumbers {
             lease: Some(SECOND * 45),
             hold: Some(SECOND * 2),

@@ -9,10 +9,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use toml::Spanned;
 
-/// A table with names for keys, each with its place.
+/// A table with string keys, whose keys and values keep their source spans.
 pub(super) type Named<T> = BTreeMap<Spanned<String>, Spanned<T>>;
 
-/// A duration that keeps its place.
+/// A duration in file syntax, as a type that `Spanned` can wrap.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 #[serde(transparent)]
 pub(super) struct Lasts(#[serde(with = "duration")] pub(super) Duration);
@@ -34,12 +34,12 @@ pub(super) fn some_percent<'de, D: Deserializer<'de>>(
     whole_percent(from).map(Some)
 }
 
-/// A value without a place.
+/// Wraps a value with an empty span.
 pub(super) fn placed<T>(value: T) -> Spanned<T> {
     Spanned::new(0..0, value)
 }
 
-/// Refuses a number that is not within its bounds.
+/// Rejects a number that is outside its bounds.
 pub(super) fn within<T: Copy + TryInto<u64>>(
     bounds: &NumberBounds,
     number: &Spanned<T>,

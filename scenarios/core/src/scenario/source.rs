@@ -11,7 +11,7 @@ use std::path::Path;
 use toml::Spanned;
 use toml::de::{DeTable, Deserializer};
 
-/// A parsed TOML text, in which every key and value has its place.
+/// A parsed TOML document, in which every key and value has its source span.
 pub(crate) type Document<'a> = Spanned<DeTable<'a>>;
 
 /// A text, with the name that errors give it.
@@ -23,7 +23,7 @@ pub(crate) struct Source {
 impl Source {
     /// Reads a file. `help` is shown if that fails.
     pub(crate) fn read(file: &Path, help: &str) -> Result<Self, ScenarioError> {
-        // A name with a line break must not pass for a line of its own.
+        // Escape line breaks, so that a file name cannot forge a line of output.
         let name = file.display().to_string().replace('\n', "\\n").replace('\r', "\\r");
         let bytes = read_input(file).map_err(|error| ScenarioError::unread(&name, &error, help))?;
         let text = String::from_utf8(bytes).map_err(|_| ScenarioError::not_text(&name))?;

@@ -18,7 +18,7 @@ struct Ends {
     most: Duration,
 }
 
-/// Writes it; for `#[serde(with = "...")]`.
+/// Serializes a range, for `#[serde(with = "...")]`.
 pub(super) fn serialize<S: Serializer>(span: &Span, to: S) -> Result<S::Ok, S::Error> {
     if span.shortest == span.longest {
         duration::serialize(&span.shortest, to)
@@ -27,7 +27,7 @@ pub(super) fn serialize<S: Serializer>(span: &Span, to: S) -> Result<S::Ok, S::E
     }
 }
 
-/// Reads it.
+/// Deserializes a range, for `#[serde(with = "...")]`.
 pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Span, D::Error> {
     struct Visitor;
 

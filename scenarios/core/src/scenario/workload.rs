@@ -10,7 +10,7 @@ use std::fmt;
 use std::time::Duration;
 use toml::Spanned;
 
-/// The ways for sections to arrive whatever their client does.
+/// The kinds of open-loop arrivals, which do not depend on the client's progress.
 const KINDS: &[&str] = &["fixed", "poisson", "scheduled"];
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize)]
@@ -27,7 +27,7 @@ impl ArrivalsForm {
         *form.as_ref() == Self::Closed
     }
 
-    /// Refuses an interval of no time.
+    /// Rejects a zero interval.
     pub(super) fn check(self) -> Result<(), &'static str> {
         match self {
             Self::Fixed(Duration::ZERO) | Self::Poisson(Duration::ZERO) => {
@@ -41,7 +41,7 @@ impl ArrivalsForm {
     }
 }
 
-/// By hand, for what is read as an enum has no places within it.
+/// Implemented by hand, because a value that is deserialized as an enum has no inner source spans.
 impl<'de> Deserialize<'de> for ArrivalsForm {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         struct Arrive;

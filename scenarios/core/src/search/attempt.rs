@@ -48,7 +48,7 @@ impl Attempt {
     /// Makes the run; `None` if it was interrupted.
     pub(super) fn run(self, entry: &RegisteredLock, archive: Arc<Archive>) -> Option<SearchedRun> {
         let mut run = self.explore(entry, archive);
-        // Other hosts have made an ordinary run already.
+        // A host that cannot be explored has already made an ordinary run.
         if run.violates_promise() && can_be_explored(entry) {
             run.outcome =
                 entry.build(&run.scenario).run(&run.scenario, run.seed, Recording::Nothing);

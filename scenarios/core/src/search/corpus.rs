@@ -26,19 +26,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::path::Path;
 
-/// Something by which one run of a lock can be told from another.
+/// A coverage feature of a run. The first field is the name of the lock.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Feature {
     /// It reached a goal.
     Goal(String, Goal),
-    /// A fault of this kind struck when things stood so.
+    /// A fault of this kind was injected in this situation.
     Struck(String, &'static str, Situation),
-    /// These events followed right on each other.
+    /// These three events occurred consecutively.
     Sequence(String, [Trigger; 3]),
 }
 
 impl Feature {
-    /// Those of a run.
+    /// Returns the features of a run.
     pub(super) fn of(look: &SearchedRun) -> BTreeSet<Self> {
         let name = || look.protocol.clone();
         let coverage = &look.outcome.coverage;
@@ -51,18 +51,18 @@ impl Feature {
     }
 }
 
-/// A plan that is kept.
+/// An entry of the corpus.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CorpusPlan {
     /// The lock.
     pub protocol: String,
     /// The seed of its run.
     pub seed: u64,
-    /// The plan.
+    /// The scenario.
     pub scenario: Scenario,
 }
 
-/// Plans that reached something, and what is reached.
+/// The scenarios that reached new coverage, and the coverage so far.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Corpus {
     plans: Vec<CorpusPlan>,
@@ -91,11 +91,11 @@ impl CorpusPlan {
         explorer.continued(entry, number)
     }
 
-    /// Writes it into a folder, whole or not at all.
+    /// Writes it atomically into a directory.
     ///
     /// # Errors
     ///
-    /// Those of the file system.
+    /// Fails if the file cannot be written.
     pub fn save(&self, folder: &Path) -> io::Result<()> {
         let mut beside = tempfile::Builder::new().prefix(".locklab-").tempfile_in(folder)?;
         beside.write_all(self.scenario.to_toml().as_bytes())?;
@@ -105,12 +105,12 @@ impl CorpusPlan {
 }
 
 impl Corpus {
-    /// Reads the plans of a folder for these locks, in the order of their names. A folder that is
-    /// not there yet has none.
+    /// Reads the entries for these locks from a directory, in the order of their file names. A
+    /// missing directory gives an empty corpus.
     ///
     /// # Errors
     ///
-    /// One sentence: which file is wrong, and how.
+    /// Returns a message that names the invalid file and the problem.
     pub fn load(folder: &Path, protocols: &[&str]) -> Result<Self, UsageError> {
         let unread = |error: io::Error| format!("cannot read `{}`: {error}", folder.display());
         let entries = match std::fs::read_dir(folder) {
@@ -153,7 +153,7 @@ impl Corpus {
         self.warnings.values().map(String::as_str)
     }
 
-    /// The plans.
+    /// Returns the entries.
     pub fn plans(&self) -> impl Iterator<Item = &CorpusPlan> {
         self.plans.iter()
     }
@@ -181,7 +181,7 @@ impl Corpus {
         Some(run)
     }
 
-    /// Keeps the plan of a run that reached something new.
+    /// Adds a run's scenario to the corpus if it reached new coverage, and returns the new entry.
     pub(super) fn consider(&mut self, look: &SearchedRun) -> Option<CorpusPlan> {
         if !self.learn(look) {
             return None;

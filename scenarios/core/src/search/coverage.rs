@@ -29,7 +29,7 @@ pub struct SearchCoverage {
 /// The effects of the faults of one kind, in numbers of runs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct FaultCoverage {
-    /// Runs whose plan had such a fault.
+    /// Runs whose scenario had such a fault.
     pub drawn: u64,
     /// Runs in which one took effect.
     pub bit: u64,

@@ -82,7 +82,7 @@ impl Explorer {
         continue_from(entry, &self.origins[run], opening, number)
     }
 
-    /// Takes the states of a run, for the next wave. A run that violates a promise is left out,
+    /// Takes the states of a run, for the next wave. A run that violates a promise is skipped,
     /// because its continuations would repeat the finding.
     pub(super) fn record(&mut self, run: &mut SearchedRun) {
         let (visits, promised) = (std::mem::take(&mut run.visits), run.promised.len() as u64);

@@ -4,11 +4,11 @@ use super::explorer::Explorer;
 use super::{BrokenPromise, SearchFindings, turn};
 use crate::registry::Registry;
 
-/// Searches until the first finding, one run after the other on this thread: the runs are those of
-/// [`search`](super::search) from the same number on, and [`BrokenPromise::run`] says how many
-/// there were.
+/// Searches sequentially on this thread until the first finding. The runs are the same as in a
+/// [`search`](super::search) with the same first seed, and [`BrokenPromise::run`] is their count.
 ///
-/// `go_on` is asked before each run. `None` if nothing was found in so many runs.
+/// `go_on` is called before each run, and stops the search by returning false. Returns `None` if
+/// nothing was found within `runs` runs.
 pub fn first_finding(
     registry: &Registry,
     first_seed: u64,

@@ -9,13 +9,13 @@ use std::ops::Range;
 /// The largest number of runs that are distributed to the threads at once.
 pub(super) const BLOCK: usize = 64;
 
-/// The number of turns that a lock has in each round: one whose runs take long would leave the
-/// others little of the time.
+/// Returns the number of turns that a lock gets in each round. A slow lock gets fewer, so that it
+/// does not take most of the time.
 fn turns(entry: &RegisteredLock) -> u64 {
     entry.description().turns as u64
 }
 
-/// The lock whose turn a run is, and the number of turns that it had before.
+/// Returns the index of the lock that makes this run, and the number of its earlier runs.
 pub(super) fn turn(entries: &[RegisteredLock], run: u64) -> (usize, u64) {
     let round: u64 = entries.iter().map(turns).sum();
     let mut left = run % round;
@@ -77,11 +77,10 @@ mod tests {
     use locklab_protocols::family::Description;
     use locklab_protocols::locks::ttl::Ttl;
 
-    /// Every lock meets its scenarios in order, none twice and none left out, a log a quarter as
-    /// often.
+    /// Each lock gets consecutive scenario numbers, and Raft gets a quarter as many as the others.
     #[test]
-    fn each_lock_has_its_turns() {
-        // Nobody plays here, so their names are enough.
+    fn runs_are_distributed_in_proportion_to_turns() {
+        // No lock is run here, so only the names and turns matter.
         let locks = [("ttl", 4), ("redlock", 4), ("raft", 1)].into_iter();
         let named = locks.fold(Registry::empty(), |all, (name, turns)| {
             let usual = Description::of_one(&Ttl::default(), "a name");

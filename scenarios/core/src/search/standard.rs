@@ -19,9 +19,9 @@ const RUNS: u64 = 500;
 /// The scenarios that a search tries.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Scope {
-    /// Those of the command `search`.
+    /// The random scenarios of the `search` command.
     Random,
-    /// Those of a row of the table of `compare`.
+    /// The cases of one row of the `compare` table.
     Row(Question),
 }
 

@@ -1,14 +1,14 @@
 //! Upper confidence bounds on a failure rate, from runs without a failure.
 
-/// The largest share of failing runs that so many runs without a failure leave room for, with
-/// 95 % confidence: the exact bound, `1 - 0.05^(1/n)`, which for many runs is the rule of three,
-/// `3/n` (Hanley and Lippman-Hand 1983). 1 after no run.
+/// Returns the 95 % upper confidence bound on the failure rate after `n = clean_runs` runs without
+/// a failure, or 1 for no runs. This is the exact bound `1 - 0.05^(1/n)`, which approaches the rule
+/// of three, `3/n` (Hanley and Lippman-Hand 1983).
 pub fn failure_rate_at_most(clean_runs: u64) -> f64 {
     if clean_runs == 0 { 1.0 } else { -f64::exp_m1(f64::ln(0.05) / clean_runs as f64) }
 }
 
-/// The probability of so many runs without a failure if a failure that came at this rate is still
-/// there.
+/// Returns the probability of `clean_runs` runs without a failure, if failures still occur at
+/// `former_rate`.
 pub fn chance_still_there(former_rate: f64, clean_runs: u64) -> f64 {
     f64::powf(1.0 - former_rate.clamp(0.0, 1.0), clean_runs as f64)
 }
@@ -28,7 +28,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_of_one_run_in_a_hundred_hides_from_three_hundred_in_one_case_of_twenty() {
+    fn a_1_percent_failure_rate_is_missed_by_299_runs_5_percent_of_the_time() {
         assert!((chance_still_there(0.01, 299) - 0.0495).abs() < 1e-3);
         assert!((chance_still_there(1.0, 1)).abs() < 1e-9);
     }

@@ -5,7 +5,7 @@ use crate::scenario::Scenario;
 use locklab_sim::fault::{Fault, FaultDuration, StrikeTime, Targets};
 use std::time::Duration;
 
-/// The scenario with each of these in the place of one of its faults, for all of them in turn.
+/// Returns one candidate for each replacement that `propose` gives for each fault.
 fn each(scenario: &Scenario, propose: impl Fn(&Fault) -> Vec<Fault>) -> Vec<Scenario> {
     let faults = scenario.faults.iter().enumerate();
     let proposed = faults.flat_map(|(position, fault)| {
@@ -16,7 +16,7 @@ fn each(scenario: &Scenario, propose: impl Fn(&Fault) -> Vec<Fault>) -> Vec<Scen
     proposed.map(put).collect()
 }
 
-/// Faults that strike sooner, for a shorter time, with less force.
+/// Proposes faults that start earlier, are shorter or are weaker.
 pub(super) fn simpler(scenario: &Scenario) -> Vec<Scenario> {
     each(scenario, |fault| {
         let mut smaller = sooner(fault);
@@ -26,7 +26,7 @@ pub(super) fn simpler(scenario: &Scenario) -> Vec<Scenario> {
     })
 }
 
-/// Faults with times of fewer digits.
+/// Proposes faults with rounder times.
 pub(super) fn rounder(scenario: &Scenario) -> Vec<Scenario> {
     each(scenario, |fault| {
         let at = |delay| Fault { when: fault.when.with_delay(delay), ..fault.clone() };

@@ -11,7 +11,7 @@ use std::time::Duration;
 /// Proposes smaller scenarios.
 pub(super) type Pass = fn(&Scenario) -> Vec<Scenario>;
 
-/// All passes, in the order in which they are made.
+/// All passes, in the order in which they run.
 pub(super) const ALL: [Pass; 11] = [
     fewer_clients,
     fewer_servers,
@@ -26,7 +26,7 @@ pub(super) const ALL: [Pass; 11] = [
     plain_times,
 ];
 
-/// Those that leave chance its part.
+/// The passes that keep the randomness of network delays and workload times.
 pub(super) const WITH_CHANCE: &[Pass] = ALL.split_at(9).0;
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -41,7 +41,7 @@ fn fewer_clients(scenario: &Scenario) -> Vec<Scenario> {
     (1..scenario.clients).map(fewer).collect()
 }
 
-/// Takes back how single nodes differ.
+/// Removes the overrides of one node at a time.
 fn like_all_others(scenario: &Scenario) -> Vec<Scenario> {
     let clients = scenario.client.keys();
     let clients = clients.map(|client| with(scenario, |smaller| _ = smaller.client.remove(client)));
@@ -114,14 +114,14 @@ fn calmer_network(scenario: &Scenario) -> Vec<Scenario> {
     smaller
 }
 
-/// The lock's own settings, one after the other.
+/// Resets lock settings to their defaults: first all except the lease, then one at a time.
 fn usual_lock(scenario: &Scenario) -> Vec<Scenario> {
     let fewer = std::iter::once(scenario.lock.lease_alone()).chain(scenario.lock.with_one_less());
     fewer.map(|lock| with(scenario, |smaller| smaller.lock = lock)).collect()
 }
 
-/// The heal comes sooner, and the run ends sooner after it. The bound of progress stays: a lock
-/// that is given less time than it promises to need breaks nothing.
+/// Moves the heal earlier, or shortens the time after it. The progress bound is kept, because
+/// missing a shorter bound than the lock promises is not a violation.
 fn shorter_run(scenario: &Scenario) -> Vec<Scenario> {
     let (heal_at, settle) = (scenario.heal_at, scenario.settle);
     let halves = [heal_at / 4, heal_at / 2, heal_at * 3 / 4];
@@ -138,7 +138,8 @@ fn shorter_run(scenario: &Scenario) -> Vec<Scenario> {
     smaller
 }
 
-/// Everybody takes the same time for everything.
+/// Replaces the workload's time ranges with single, rounder values, and rounds the time of the
+/// heal.
 fn plain_times(scenario: &Scenario) -> Vec<Scenario> {
     let Workload { think, hold, retry, .. } = scenario.workload;
     let exactly = |time: Duration| Span { shortest: time, longest: time };
@@ -157,7 +158,7 @@ fn plain_times(scenario: &Scenario) -> Vec<Scenario> {
     smaller.into_iter().filter(plainer).collect()
 }
 
-/// The length of the text for the times of a workload.
+/// Scores how complex the workload's times are to write. Lower is simpler.
 fn plainness(scenario: &Scenario) -> u32 {
     let Workload { think, hold, retry, .. } = scenario.workload;
     let of_span = |span: Span| {

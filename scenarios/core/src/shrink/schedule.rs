@@ -6,7 +6,7 @@ use locklab_sim::Recording;
 use locklab_sim::schedule::Schedule;
 use std::time::Duration;
 
-/// One decision of chance.
+/// One random decision of a schedule.
 #[derive(Clone)]
 enum Decision {
     Message((NodeId, NodeId, u32), Vec<Duration>),
@@ -42,8 +42,9 @@ fn schedule(decisions: &[Decision]) -> Schedule {
 }
 
 impl Shrinker<'_> {
-    /// The schedule with which the smallest scenario fails, without what does not matter. At
-    /// least half as many runs as scenarios may take are kept for it.
+    /// Returns the schedule with which the smallest scenario fails, without irrelevant decisions.
+    /// This step gets at least half of the run limit, even if shrinking the scenario used all of
+    /// it.
     pub(super) fn least_schedule(&mut self) -> Schedule {
         self.most_runs = self.most_runs.max(self.spent + self.most_runs / 2);
         let whole = match &self.source {
@@ -77,7 +78,7 @@ impl Shrinker<'_> {
         schedule(&left)
     }
 
-    /// Times in whole milliseconds, where that changes nothing that matters.
+    /// Rounds times to whole milliseconds wherever the violation remains.
     fn round(&mut self, left: &mut Vec<Decision>) {
         for position in 0..left.len() {
             if self.is_over() {

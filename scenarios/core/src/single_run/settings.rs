@@ -1,4 +1,4 @@
-//! Applies a scenario to the lock of a single run, or says why that is impossible.
+//! Applies a scenario to the lock of a single run, or reports why that is impossible.
 
 use crate::any_lock::AnyLock;
 use crate::registry::{RegisteredLock, Registry};

@@ -7,14 +7,15 @@ use locklab_protocols::time::Time;
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 
-/// A story of no more lines is told whole: that is more than anybody reads.
+/// A story with at most this many lines is printed in full.
 const WHOLE: usize = 2_000;
 
-/// Of a longer one so many lines are told before and behind each break, and at the end.
+/// The number of lines of a longer story that are kept before and after each violation, and at the
+/// end.
 const AROUND: usize = 200;
 
-/// The story of a run in brief, as far as it happens within this time. If it is very long it has its
-/// beginning, what is around the breaks, and the end, and says what is left out between them.
+/// Returns the brief story of a run within this period. A very long story is reduced to its
+/// beginning, the lines around each violation, and its end, with a note for each omitted part.
 pub fn excerpt(run: &dyn RecordedRun, within: RangeInclusive<Time>) -> Vec<StoryLine> {
     let mut excerpt = Excerpt::default();
     tell_each(run, StoryDetail::Brief, within, &mut |line| excerpt.add(line));
@@ -24,14 +25,14 @@ pub fn excerpt(run: &dyn RecordedRun, within: RangeInclusive<Time>) -> Vec<Story
 #[derive(Default)]
 struct Excerpt {
     told: Vec<StoryLine>,
-    /// The lines before this one that are told only if a break follows, or the end.
+    /// The most recent lines, which are kept only if a violation or the end of the story follows.
     recent: VecDeque<StoryLine>,
     left_out: Option<LeftOut>,
-    /// The number of lines that are still told behind the last break.
+    /// The number of lines still to keep after the last violation.
     behind_break: usize,
 }
 
-/// Lines that are left out.
+/// A range of omitted lines.
 struct LeftOut {
     lines: usize,
     from: Time,

@@ -65,7 +65,7 @@ struct Messages {
     count: u64,
     /// The last messages that each node has received.
     recent: BTreeMap<NodeId, VecDeque<Delivery>>,
-    /// The node that is handling the last of its messages, and not a timer.
+    /// The nodes whose latest input was a message, not a timer.
     handling: BTreeSet<NodeId>,
     /// The last two grants of each lock: the messages before each, and those that ended a lease after it.
     grants: BTreeMap<LockId, VecDeque<Vec<Delivery>>>,

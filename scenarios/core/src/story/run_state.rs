@@ -21,9 +21,9 @@ pub(super) struct RunState {
     pub(super) down: BTreeMap<NodeId, Time>,
     /// When each node last started.
     pub(super) started: BTreeMap<NodeId, Time>,
-    /// The servers that lead, by their own belief.
+    /// The servers that consider themselves leaders.
     pub(super) leaders: Vec<ServerId>,
-    /// The server that took the lead last.
+    /// The server that most recently became leader.
     pub(super) last_leader: Option<ServerId>,
     /// True once a server has reported an owner. The servers of a real library never do.
     pub(super) sees_servers: bool,
@@ -54,12 +54,12 @@ pub(super) struct CommitState {
 #[derive(Debug, Default)]
 pub(super) struct ClientState {
     pub(super) incarnation: Incarnation,
-    /// The section in which it is, or the last one in which it was.
+    /// Its current or most recent critical section.
     pub(super) section: Option<usize>,
     pub(super) phase: Phase,
-    /// The locks that it wants, each with since when.
+    /// The locks that it is waiting for, each with the start of the wait.
     pub(super) waits: BTreeMap<LockId, Time>,
-    /// The modes in which it asks for locks, where they have any.
+    /// The mode in which it requests each lock that has modes.
     pub(super) modes: BTreeMap<LockId, Mode>,
     pub(super) beliefs: BTreeMap<LockId, Holding>,
     /// The start time of each release that has not returned.
@@ -72,10 +72,10 @@ pub(super) struct ClientState {
     pub(super) is_evicted: bool,
 }
 
-/// The phase of a client in its section.
+/// The phase of a client in its critical section.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) enum Phase {
-    /// In none.
+    /// It is not in a critical section.
     #[default]
     Outside,
     /// It waits for a lock.
@@ -88,13 +88,13 @@ pub(super) enum Phase {
     Written,
 }
 
-/// The belief of a client that it holds a lock.
+/// A lock that a client believes it holds.
 #[derive(Debug)]
 pub(super) struct Holding {
     pub(super) depth: u32,
     pub(super) since: Time,
     pub(super) token: Option<Token>,
-    /// The mode in which it asked, if it said one.
+    /// The mode that it requested, if any.
     pub(super) mode: Option<Mode>,
 }
 
@@ -119,16 +119,16 @@ pub(super) struct LockState {
     /// The position of each job among those that have run, by its number.
     pub(super) jobs: BTreeMap<u64, usize>,
     pub(super) writes: BTreeMap<Version, KnownWrite>,
-    /// The owner that lost the lock, and not by giving it back, since it was granted last.
+    /// The owner that has lost the lock since the last grant, other than by releasing it.
     pub(super) lost_by: Option<Owner>,
 }
 
-/// A write that the storage took.
+/// A write that the storage accepted.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct KnownWrite {
     pub(super) owner: Owner,
     pub(super) at: Time,
-    /// The section that it was part of.
+    /// The critical section that made it.
     pub(super) section: Option<usize>,
 }
 
@@ -143,14 +143,14 @@ pub(super) struct LeaseState {
     pub(super) end: Option<(Time, LeaseEnd)>,
 }
 
-/// The way in which the servers' account of an owner ended.
+/// How a grant ended on the servers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum LeaseEnd {
-    /// By their clocks.
+    /// The lease expired by the servers' clocks.
     Expired,
-    /// The lock was given back in the name of the owner.
+    /// The lock was released.
     Released,
-    /// They no longer know of it.
+    /// The servers no longer have a record of the grant.
     Forgotten,
 }
 
@@ -167,7 +167,7 @@ impl RunState {
         self.lock(lock).leases.entry(owner).or_default()
     }
 
-    /// The present life of a client.
+    /// Returns the current incarnation of a client.
     pub(super) fn life(&self, client: ClientId) -> Owner {
         match self.clients.get(&client).map(|client| client.incarnation) {
             Some(incarnation) if incarnation.0 > 0 => Owner { client, incarnation },
@@ -179,7 +179,7 @@ impl RunState {
         self.clients.get(&client)?.beliefs.get(&lock)
     }
 
-    /// Returns true if this life of a client believes that it holds the lock.
+    /// Returns true if this incarnation of a client believes that it holds the lock.
     pub(super) fn believes(&self, owner: Owner, lock: LockId) -> bool {
         self.life(owner.client) == owner && self.belief(owner.client, lock).is_some()
     }
@@ -198,12 +198,12 @@ impl RunState {
         self.clients.iter().filter_map(holds).collect()
     }
 
-    /// The section in which a client is or last was.
+    /// Returns a client's current or most recent critical section.
     pub(super) fn section(&self, client: ClientId) -> Option<usize> {
         self.clients.get(&client)?.section
     }
 
-    /// The owners of a lock but this one, by the servers' account.
+    /// Returns the other owners that the servers record for a lock.
     pub(super) fn other_owners(&self, owner: Owner, lock: LockId) -> Vec<Owner> {
         let owners = self.locks.get(&lock).map_or(&[][..], |lock| &lock.owners);
         owners.iter().copied().filter(|other| *other != owner).collect()

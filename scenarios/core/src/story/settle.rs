@@ -17,7 +17,7 @@ use locklab_protocols::time::Time;
 use std::collections::BTreeSet;
 use std::mem::take;
 
-/// So many writes of a lock are remembered, the newest of them, when there were many.
+/// The number of most recent writes that are kept for each lock when memory is reclaimed.
 const WRITES: usize = 16;
 
 enum DraftFate {
@@ -28,7 +28,7 @@ enum DraftFate {
 }
 
 impl StoryWriter<'_> {
-    /// Decides the drafts before this moment, if they take up too much memory.
+    /// Decides the drafts before `now`, if the drafts use too much memory.
     pub(super) fn settle(&mut self, now: Time) {
         if self.size <= MOST_KEPT {
             return;
@@ -36,13 +36,13 @@ impl StoryWriter<'_> {
         let open = self.open_sections();
         self.decide(now, Some(&open));
         if self.size > MOST_KEPT / 2 {
-            // Too much waits for too long: what has not mattered so far is left out.
+            // Too many drafts are still undecided, so omit those that have not mattered so far.
             self.decide(now, None);
         }
         self.forget(open);
     }
 
-    /// The run is over.
+    /// Decides and emits all remaining drafts at the end of the run.
     pub(super) fn finish(mut self) {
         self.explain_stall(Time(u64::MAX));
         self.end_releases();
@@ -51,8 +51,8 @@ impl StoryWriter<'_> {
         self.lines.finish();
     }
 
-    /// The sections of which something may still come: those in which clients are or last were,
-    /// those whose data may be overwritten, and those whose end is not heard of yet.
+    /// Returns the critical sections that later events can still affect: each client's latest,
+    /// those whose write may be overwritten, and those whose release has not returned.
     fn open_sections(&self) -> BTreeSet<usize> {
         let of_clients = self.state.clients.values().map(|client| client.section);
         let newest = self.state.locks.values().filter_map(|lock| lock.writes.last_key_value());
@@ -62,7 +62,7 @@ impl StoryWriter<'_> {
         of_clients.chain(of_writes).chain(of_releases).flatten().collect()
     }
 
-    /// The moment of the release that this draft tells of, if nothing was heard of it since.
+    /// Returns the time of the release that this draft describes, if it has not returned yet.
     fn open_release(&self, draft: &DraftLine) -> Option<Time> {
         let (Some(Awaited::Release(lock)), Some(NodeId::Client(client))) =
             (draft.awaits, draft.line.node)
@@ -73,7 +73,7 @@ impl StoryWriter<'_> {
         (*release == draft.line.at).then_some(*release)
     }
 
-    /// Says of which releases nothing was heard until the end of the run.
+    /// Marks the releases that had no response by the end of the run.
     fn end_releases(&mut self) {
         for position in 0..self.drafts.len() {
             let Some(since) = self.open_release(&self.drafts[position]) else { continue };
@@ -90,7 +90,8 @@ impl StoryWriter<'_> {
         }
     }
 
-    /// Decides the drafts before this moment. Those whose sections are open wait, if there are such.
+    /// Decides the drafts before this time. If `open` is given, drafts that depend on those
+    /// sections stay undecided.
     fn decide(&mut self, before: Time, open: Option<&BTreeSet<usize>>) {
         self.mark_breaks(before);
         let ready = self.drafts.partition_point(|draft| draft.line.at < before);
@@ -142,13 +143,13 @@ impl StoryWriter<'_> {
             _ if everything => DraftFate::Told,
             Importance::Section if eventful => DraftFate::Told,
             Importance::Section if is_open() => DraftFate::Waits,
-            // It is never told, but its section counts among those that are left out.
+            // It is never printed, but it decides whether its section is counted as omitted.
             Importance::Trifle if draft.ends && is_open() => DraftFate::Waits,
             Importance::Section | Importance::Trifle => DraftFate::LeftOut,
         }
     }
 
-    /// Says how many messages of a section did not get through besides those that are told.
+    /// Fills in the number of a section's lost messages that have no line.
     fn complete(&mut self, draft: &mut DraftLine) {
         let (Some(Awaited::LostMessages), Some(section)) = (draft.awaits, draft.section) else {
             return;
@@ -164,8 +165,8 @@ impl StoryWriter<'_> {
         draft.awaits = None;
     }
 
-    /// Puts a line behind the moment at which each guarantee broke before this one, and has that
-    /// moment told, with the section in which it came.
+    /// Inserts a marker for each violation before this time. The lines at the time of the violation
+    /// are printed, with their critical sections.
     fn mark_breaks(&mut self, before: Time) {
         while let Some((at, text)) = self.breaks.pop_front_if(|(at, _)| *at < before) {
             let behind = self.drafts.partition_point(|draft| draft.line.at <= at);
@@ -185,14 +186,14 @@ impl StoryWriter<'_> {
             };
             let line = StoryLine { at, node: None, text, mark: LineKind::Break };
             let mut draft = DraftLine::new(line, Importance::Always, None);
-            // What is left out so far was before all breaks that are not marked yet.
+            // The lines omitted so far precede every violation that is not marked yet.
             let next = self.drafts.get_mut(behind);
             draft.folded = take(next.map_or(&mut self.folded, |next| &mut next.folded));
             self.drafts.insert(behind, draft);
         }
     }
 
-    /// Forgets what no line will need any more.
+    /// Discards the state that no later line will need.
     fn forget(&mut self, mut needed: BTreeSet<usize>) {
         for draft in &self.drafts {
             needed.extend(draft.section.iter().chain(&draft.beside));

@@ -1,4 +1,5 @@
-//! Tells the causes of a `progress` violation apart: starvation, a long hold, a deadlock or a leak.
+//! Distinguishes the causes of a `progress` violation: starvation, a long hold, a deadlock or a
+//! leak.
 //!
 //! The monitor only knows that a wait took too long. The cause follows from what happened to the
 //! lock during that wait.

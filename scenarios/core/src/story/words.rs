@@ -3,7 +3,8 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-/// A duration as people say it: two or three digits and a unit (`15 s`, `9.8 s`, `250 ms`).
+/// Formats a duration with a unit and at most one decimal place, such as `15 s`, `9.8 s` or
+/// `250 ms`.
 pub fn span(duration: Duration) -> String {
     let nanos = duration.as_nanos();
     let (size, unit) = match nanos {
@@ -14,7 +15,7 @@ pub fn span(duration: Duration) -> String {
     };
     let tenths = (nanos * 10 + size / 2) / size;
     match (tenths / 10, tenths % 10) {
-        // From a hundred on nobody asks for tenths.
+        // Values of 100 or more have no decimal place.
         (100.., _) => format!("{} {unit}", (nanos + size / 2) / size),
         (whole, 0) => format!("{whole} {unit}"),
         (whole, tenth) => format!("{whole}.{tenth} {unit}"),
@@ -44,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn durations_have_as_many_digits_as_people_want() {
+    fn durations_are_rounded_to_at_most_one_decimal_place() {
         let said = |micros| span(Duration::from_micros(micros));
         assert_eq!(said(0), "0 s");
         assert_eq!(said(80), "80 \u{b5}s");

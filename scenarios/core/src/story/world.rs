@@ -115,7 +115,7 @@ impl StoryWriter<'_> {
         }
     }
 
-    /// The activity that a client is in the middle of.
+    /// Describes what a node was doing when it paused or crashed.
     fn circumstances(&self, node: NodeId) -> String {
         if self.state.commit.coordinators.contains(&node) {
             return " while acting as a coordinator".to_owned();

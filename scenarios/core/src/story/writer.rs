@@ -15,22 +15,22 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-/// The shortest time that is worth a word.
+/// The shortest wait or age that a story mentions.
 pub(super) const WORTH_A_WORD: Duration = Duration::from_secs(1);
 
-/// The number of times that the same consequence is told in full for its own sake.
+/// The number of occurrences of each kind of consequence that are always printed in full.
 const TOLD: u32 = 1;
 
-/// The number of lost messages of one section that are told; the others are counted.
+/// The number of lost messages per critical section that get a line. The others are only counted.
 pub(super) const LOST_TOLD: usize = 2;
 
-/// A line that may be told.
+/// A line that may be printed.
 #[derive(Debug)]
 pub(super) struct DraftLine {
     pub(super) line: StoryLine,
     pub(super) weight: Importance,
     pub(super) section: Option<usize>,
-    /// Other sections, without which it cannot be understood.
+    /// Other critical sections that are needed to understand it.
     pub(super) beside: Vec<usize>,
     /// The consequences that it reports.
     kinds: Vec<Consequence>,
@@ -38,16 +38,16 @@ pub(super) struct DraftLine {
     pub(super) ends: bool,
     /// The later event that its text depends on.
     pub(super) awaits: Option<Awaited>,
-    /// The lines that were left out right before it.
+    /// The lines that were omitted just before it.
     pub(super) folded: Folded,
 }
 
 /// Something that happens later and changes the text of a draft.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Awaited {
-    /// The answer to a release of this lock.
+    /// The response to a release of this lock.
     Release(LockId),
-    /// The last message of its section that does not get through.
+    /// The last lost message of its critical section.
     LostMessages,
 }
 
@@ -75,18 +75,18 @@ impl DraftLine {
     }
 }
 
-/// The condition under which a draft is told.
+/// The condition under which a draft is printed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Importance {
-    /// Always.
+    /// It is always printed.
     Always,
-    /// If something came of its section.
+    /// It is printed if its critical section is eventful.
     Section,
-    /// Only to those who want to hear everything.
+    /// It is printed only with [`StoryDetail::Everything`].
     Trifle,
 }
 
-/// A consequence of a section that a reader should know.
+/// An abnormal event that makes a critical section eventful.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Consequence {
     Overlap,
@@ -136,9 +136,9 @@ impl Consequence {
         })
     }
 
-    /// Returns true if what happens after it rests on it: a lock has a holder, a token is in use,
-    /// data are others. A section that is told has all of these, or its other lines come from
-    /// nowhere.
+    /// Returns true if later events depend on it, because it changes a lock's holder, the token in
+    /// use, or the data. A printed section must include all of these, or its other lines would be
+    /// unexplained.
     fn is_a_change(self) -> bool {
         match self {
             Self::Overlap
@@ -164,40 +164,40 @@ impl Consequence {
     }
 }
 
-/// The messages of a section that did not get through.
+/// The lost messages of a critical section.
 #[derive(Debug, Default)]
 pub(super) struct LostMessages {
     pub(super) count: usize,
-    /// The moment at which the last of them was sent.
+    /// When the last of them was sent.
     pub(super) last: Time,
-    /// True if there is a draft that counts those that are not told one by one.
+    /// True if a draft exists for the count of those that have no line.
     pub(super) counted: bool,
 }
 
-/// The sections of a run, and which of them are told.
+/// The critical sections of a run, and which of them are printed.
 #[derive(Debug, Default)]
 pub(super) struct StorySections {
     /// The number of sections that have begun.
     begun: usize,
-    /// The clients of the sections, by their numbers.
+    /// The client of each section, by section number.
     pub(super) clients: BTreeMap<usize, ClientId>,
-    /// Those from which something came.
+    /// The eventful sections, which are printed.
     pub(super) told: BTreeSet<usize>,
 }
 
-/// Hears a trace and drafts lines.
+/// Consumes a trace and drafts story lines.
 pub(super) struct StoryWriter<'a> {
     pub(super) state: RunState,
     pub(super) bites: &'a [Bites],
     verdicts: &'a BTreeMap<Guarantee, Verdict>,
-    /// The messages of each section that did not get through.
+    /// The lost messages of each critical section.
     pub(super) lost: BTreeMap<usize, LostMessages>,
     pub(super) shown_output: ShownOutput,
     pub(super) detail: StoryDetail,
-    /// The time of which it tells.
+    /// The period that the story covers.
     pub(super) within: RangeInclusive<Time>,
     pub(super) end: Time,
-    /// The breaks that are not told yet.
+    /// The violations that have no line yet.
     pub(super) breaks: VecDeque<(Time, String)>,
     /// The time of a `progress` violation whose cause has not been added yet.
     pub(super) unexplained_stall: Option<Time>,
@@ -205,7 +205,7 @@ pub(super) struct StoryWriter<'a> {
     pub(super) drafts: Vec<DraftLine>,
     /// The memory that the drafts take, in bytes.
     pub(super) size: usize,
-    /// The lines that were left out behind the last draft.
+    /// The lines that were omitted after the last draft.
     pub(super) folded: Folded,
     pub(super) lines: StoryLines<'a>,
     pub(super) sections: StorySections,
@@ -215,7 +215,7 @@ pub(super) struct StoryWriter<'a> {
 }
 
 impl<'a> StoryWriter<'a> {
-    /// Tells of a run with this outcome, in this detail, what happens within this time.
+    /// Creates a writer for a run with this outcome, at this level of detail and for this period.
     pub(super) fn new(
         outcome: &'a RunOutcome,
         (detail, within): (StoryDetail, RangeInclusive<Time>),
@@ -246,7 +246,7 @@ impl<'a> StoryWriter<'a> {
         }
     }
 
-    /// Takes the next happening of the trace.
+    /// Processes the next event of the trace.
     pub(super) fn hear(&mut self, at: Time, what: &TraceEvent) {
         self.explain_stall(at);
         self.settle(at);
@@ -304,7 +304,7 @@ impl<'a> StoryWriter<'a> {
         }
     }
 
-    /// The text of the last draft depends on this.
+    /// Marks the text of the last draft as depending on a later event.
     pub(super) fn await_for_last(&mut self, awaited: Awaited) {
         if let Some(draft) = self.drafts.last_mut() {
             draft.awaits = Some(awaited);
@@ -319,33 +319,33 @@ impl<'a> StoryWriter<'a> {
         section
     }
 
-    /// Something came of the section in which this client is or last was.
+    /// Marks the client's current or most recent critical section as eventful.
     pub(super) fn matters(&mut self, client: ClientId) {
         self.sections.told.extend(self.state.section(client));
     }
 
-    /// A line that is told if something comes of the client's section.
+    /// Drafts a line that is printed if the client's critical section is eventful.
     pub(super) fn routine(&mut self, at: Time, node: NodeId, client: ClientId, text: String) {
         let section = self.state.section(client);
         let weight = Importance::Section;
         self.draft(at, Some(node), text, LineKind::Event, weight, section);
     }
 
-    /// The section in which this client is ends with the last draft.
+    /// Marks the last draft as the end of its critical section.
     pub(super) fn end_section(&mut self) {
         if let Some(draft) = self.drafts.last_mut() {
             draft.ends = true;
         }
     }
 
-    /// A line for those who want to hear everything.
+    /// Drafts a line that is printed only with [`StoryDetail::Everything`].
     pub(super) fn trifle(&mut self, at: Time, node: NodeId, text: impl FnOnce() -> String) {
         if self.detail == StoryDetail::Everything {
             self.draft(at, Some(node), text(), LineKind::Event, Importance::Trifle, None);
         }
     }
 
-    /// A line that is always told.
+    /// Drafts a line that is always printed.
     pub(super) fn always(&mut self, at: Time, node: Option<NodeId>, text: String, mark: LineKind) {
         self.draft(at, node, text, mark, Importance::Always, None);
     }
@@ -365,8 +365,9 @@ impl<'a> StoryWriter<'a> {
             || matches!(self.verdicts.get(&guarantee), Some(Verdict::NotExercised { .. }))
     }
 
-    /// Something came of the sections of these clients: told in full the first few times, then
-    /// only where something new comes of the section, and there once.
+    /// Drafts a line for consequences that involve these clients' critical sections. The first
+    /// occurrence of each kind is always printed. Later ones are printed only in eventful sections,
+    /// and only once per section unless [later events depend on them](Consequence::is_a_change).
     pub(super) fn consequence(
         &mut self,
         kinds: &[Consequence],
@@ -379,7 +380,8 @@ impl<'a> StoryWriter<'a> {
         self.consequence_in(kinds, &sections, (at, node), text);
     }
 
-    /// The same of these sections: its own, and others that it cannot be understood without.
+    /// Like [`consequence`](Self::consequence), but takes the sections: first the line's own, then
+    /// any that are needed to understand it.
     pub(super) fn consequence_in(
         &mut self,
         kinds: &[Consequence],

@@ -5,7 +5,7 @@
 use super::remarks::is_remark;
 use super::{DesignLimit, Property, TestFinding, TestReport};
 
-/// The most words of a text that its name has.
+/// The maximum number of words in a name that is derived from a text.
 const NAME_WORDS: usize = 5;
 
 fn parse(warning: &str) -> Option<(&str, &str)> {
@@ -26,12 +26,14 @@ impl DesignLimit {
         format!("{}-assumes-{}", self.guarantee, name_of(&self.assumption))
     }
 
-    /// True if it is the limit of every lease: a holder that is too slow is not alone.
+    /// Returns true for the limit that every lease has: a holder that outlasts its lease can
+    /// overlap with the next.
     pub fn concerns_overruns(&self) -> bool {
         self.guarantee == Property::MutualExclusion && self.assumption.starts_with("a holder")
     }
 
-    /// True if other servers would not have this limit. Its assumption then says so.
+    /// Returns true if the limit is specific to this server deployment, which its assumption then
+    /// states.
     #[doc(hidden)]
     pub fn concerns_deployment(&self) -> bool {
         self.assumption.contains("this deployment")
@@ -40,7 +42,7 @@ impl DesignLimit {
 
 #[doc(hidden)]
 impl TestReport {
-    /// Accepts what has this name. Returns false if nothing has.
+    /// Accepts the finding, design limit or warning with this name. Returns false if there is none.
     pub fn accept(&mut self, name: &str, reason: &str) -> bool {
         let warnings = self.warnings.len();
         self.warnings.retain(|it| name_of(it) != name || is_remark(it));
@@ -51,7 +53,7 @@ impl TestReport {
         is_known
     }
 
-    /// Withdraws the acceptance of the findings that stand for any of these.
+    /// Withdraws the acceptance of each finding that counts one of `new` as an occurrence.
     pub(super) fn reject(&mut self, new: &[TestFinding]) {
         let holders =
             new.iter().filter_map(|new| self.findings.iter().find(|it| it.stands_for(new)));
@@ -74,7 +76,7 @@ impl TestReport {
         self.findings.iter().filter(|it| self.reason_for(&it.id()).is_none())
     }
 
-    /// The warnings that were not accepted, each after its name.
+    /// Returns the name and text of each warning that was not accepted.
     pub fn named_warnings(&self) -> impl Iterator<Item = (String, &str)> {
         let warnings = self.warnings.iter().filter(|it| parse(it).is_none() && !is_remark(it));
         warnings.map(|it| (name_of(it), it.as_str()))

@@ -16,7 +16,8 @@ impl TestFinding {
         self.faults.iter().any(|kind| kind == Self::DATA_LOSS)
     }
 
-    /// Whether this is its id or that of its check, which covers the findings after a data loss too.
+    /// Returns true if `name` is its ID or the ID of its check. The latter also covers findings
+    /// after a data loss.
     pub fn has_name(&self, name: &str) -> bool {
         self.id() == name || self.invariant_id().is_some_and(|id| id == name)
     }
@@ -36,7 +37,8 @@ impl TestFinding {
         self.add_signature(&name, Some(&format!("{check}, {id}, {place}")));
     }
 
-    /// Numbers a further cause of the same violation, so that its id is its own.
+    /// Adds a number if `others` already has a cause of the same violation, so that its ID is
+    /// unique.
     pub fn number_after(&mut self, others: &[Self]) {
         let is_alike = |it: &&Self| {
             it.invariant_id() == self.invariant_id()
@@ -46,12 +48,12 @@ impl TestFinding {
         self.faults.extend((count > 0).then(|| format!("{CAUSE}{}", count + 1)));
     }
 
-    /// Its faults, without that number.
+    /// Returns its kinds of fault, without the number that `number_after` adds.
     pub fn fault_kinds(&self) -> Vec<&str> {
         self.faults.iter().map(String::as_str).filter(|it| !it.starts_with(CAUSE)).collect()
     }
 
-    /// What that has added to its id.
+    /// Returns the suffix that `number_after` has added to its ID.
     pub(super) fn cause_suffix(&self) -> String {
         self.faults
             .iter()
@@ -76,7 +78,7 @@ impl TestFinding {
         self.invariant().is_some_and(|(own, _)| own == name)
     }
 
-    /// The name of its check, in a form that suits a file.
+    /// Returns the name of its check, in a form that is valid in a file name.
     pub(super) fn invariant_id(&self) -> Option<String> {
         let name: String = self.invariant()?.0.to_lowercase().chars().take(60).collect();
         let words = name.split(|it: char| !it.is_alphanumeric()).filter(|it| !it.is_empty());
@@ -116,7 +118,8 @@ impl TestReport {
         }
     }
 
-    /// Why an application's test proves little, apart from its number of runs.
+    /// Returns why an application's test is inconclusive, for reasons other than its number of
+    /// runs.
     pub(super) fn doubt(&self) -> Option<String> {
         let problem = self.adapter_checks.iter().find_map(|check| check.problem.clone());
         let unreached = self.declares.iter().find(|name| !self.has_checked(name));

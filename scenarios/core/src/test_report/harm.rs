@@ -31,7 +31,8 @@ impl Harm {
         }
     }
 
-    /// The harm that a line records, and what shows it unless the finding's summary does.
+    /// Parses a line that records a harm. Also returns its evidence, which is absent if the
+    /// finding's summary shows the harm.
     pub(super) fn of(line: &StoryLine) -> Option<(Self, Option<&str>)> {
         let text = line.text.strip_prefix(PREFIX).filter(|_| line.node.is_empty())?;
         let (name, evidence) = text.split_once(": ").map_or((text, None), |(a, b)| (a, Some(b)));
@@ -41,12 +42,12 @@ impl Harm {
 
 #[doc(hidden)]
 impl TestFinding {
-    /// Its harms, worst first. A lesser fault has none.
+    /// Returns its harms, worst first. A minor bug has none.
     pub fn harms(&self) -> BTreeSet<Harm> {
         self.story.iter().filter_map(Harm::of).map(|(harm, _)| harm).collect()
     }
 
-    /// The events that show those harms which its summary does not.
+    /// Returns the evidence for the harms that its summary does not show.
     pub fn consequences(&self) -> impl Iterator<Item = &str> {
         self.story.iter().filter_map(|line| Harm::of(line)?.1)
     }

@@ -15,7 +15,7 @@ pub const BRIEF_OVERLAP: &str = "brief overlap";
 const PREFIX: &str = "signature: ";
 const LOOSE: &str = "; or any part of: ";
 
-/// A signature, and for a random case everything that is true of it.
+/// A signature and, for a random case, all traits of that case.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Signature<'a>(&'a str, Option<&'a str>);
 
@@ -37,7 +37,7 @@ impl TestFinding {
         self.story.iter().filter_map(Signature::of)
     }
 
-    /// Adds a signature. `traits` is everything that is true of a random case.
+    /// Adds a signature. For a random case, `traits` lists all its conditions.
     pub fn add_signature(&mut self, name: &str, traits: Option<&str>) {
         let traits = traits.map(|it| format!("{LOOSE}{it}")).unwrap_or_default();
         let (at, text) =
@@ -56,7 +56,7 @@ impl TestFinding {
         self.story.len() > known
     }
 
-    /// The fewest names that accept it. It has none if it is from an old report.
+    /// Returns a minimal set of names that accept it. A finding from an old report has none.
     pub fn signatures(&self) -> Vec<&str> {
         let mut all = Vec::from_iter(self.all_signatures());
         all.sort_by_key(|it| (it.1.is_some(), it.0.len(), it.0));
@@ -68,7 +68,7 @@ impl TestFinding {
         })
     }
 
-    /// Those of the names that accept it, or `None` if a case of it is not accepted.
+    /// Returns the given names that accept it, or `None` if any of its cases is not accepted.
     pub fn accepted_by<'a>(&self, names: &[&'a str]) -> Option<Vec<&'a str>> {
         let accepts = |name: &&str| match self.all_signatures().next() {
             None => self.has_name(name),

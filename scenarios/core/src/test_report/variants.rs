@@ -43,7 +43,7 @@ impl TestFinding {
         }
     }
 
-    /// Keeps what a finding that is counted as this one adds to it.
+    /// Merges the variants, harms and signatures of a duplicate finding into this one.
     pub(super) fn absorb(&mut self, other: &Self) {
         if (&other.faults, &other.summary) != (&self.faults, &self.summary) {
             self.add_variant(other);

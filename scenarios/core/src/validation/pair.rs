@@ -118,7 +118,7 @@ impl Pair {
         Ok(pairs)
     }
 
-    /// Returns the time in which scenarios are measured.
+    /// Returns the unit of time in which the scenarios are defined.
     pub(super) fn time_unit(&self) -> Duration {
         self.lease * u32::from(self.leases_to_expire)
     }

@@ -1,4 +1,4 @@
-//! What is kept of a run.
+//! The recorded result of a run.
 
 use super::Case;
 use crate::any_lock::AnyLock;

@@ -15,7 +15,7 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use toml::Spanned;
 
-/// The settings of a file, held against what the locks have that it is read for.
+/// Validates a file's lock settings against the locks for which it is read.
 pub(in crate::scenario) fn check(
     form: LockForm,
     servers: Option<&Spanned<usize>>,
@@ -48,7 +48,8 @@ fn prefer_flags(settings: &mut LockSettings, lock: &Description) {
     }
 }
 
-/// The settings of one node, held against the same and against those of `all`.
+/// Validates the lock settings of one node, both alone and combined with the shared settings in
+/// `all`.
 pub(in crate::scenario) fn check_of_node(
     side: Side,
     form: LockForm,
@@ -70,7 +71,7 @@ pub(in crate::scenario) fn check_of_node(
     Ok(settings)
 }
 
-/// Each setting of a single node is one that nodes of its kind read.
+/// Checks that each per-node setting is one that this kind of node reads.
 fn read_by(side: Side, readers: &[&Description], places: &Places) -> Result<(), FormError> {
     for ((table, key), place) in places {
         let is_meant = |lock: &&&Description| {
@@ -94,7 +95,7 @@ fn read_by(side: Side, readers: &[&Description], places: &Places) -> Result<(), 
     Ok(())
 }
 
-/// The settings of a table of a file, and where each stands.
+/// Reads the settings in a table, and the source span of each.
 fn read(
     form: LockForm,
     listed: &[Spanned<String>],
@@ -110,9 +111,10 @@ fn read(
             LockFormValue::Setting(mut value) => {
                 normalize_percent(key.as_ref(), &mut value);
                 known(&key, &readers, locks)?;
-                // One of several locks may do without; a setting that is for nobody is a mistake. So
-                // it is whichever of them the file is read for: a run of a comparison can be played
-                // again with its lock alone. `Scenario::settings_lacked_by` says what it does without.
+                // Some of the listed locks may lack a setting, but it is an error if all do. This
+                // does not depend on which locks the file is read for, so that a run from a
+                // comparison can be replayed with its lock alone. `Scenario::settings_lacked_by`
+                // reports the settings that a lock lacks.
                 let some_have = locks.listed(listed).any(|lock| lock.has(key.as_ref()));
                 let placed = Spanned::new(place, value.clone());
                 let may_lack = strictness == Strictness::Lenient
@@ -168,7 +170,7 @@ fn normalize_percent(key: &str, value: &mut Value) {
     }
 }
 
-/// The places of settings, by the table in which they stand (nothing for `[lock]`) and their keys.
+/// The source span of each setting, by table name (empty for `[lock]`) and key.
 type Places = BTreeMap<(String, String), std::ops::Range<usize>>;
 
 /// Checks that some lock has a key. If none has, the error offers the keys of the locks that its table
@@ -196,7 +198,8 @@ fn known(
     Err(FormError::new(key.span(), text).help(help))
 }
 
-/// Checks a value that none of the locks at hand may have looked at: of those that have its key, some lock takes it.
+/// Checks that at least one of the locks with this key accepts the value. The chosen locks may all
+/// lack the key, and so not have checked it.
 fn some_lock_takes(
     key: &Spanned<String>,
     value: &Spanned<Value>,
@@ -209,7 +212,8 @@ fn some_lock_takes(
     first.map_or(Ok(()), |lock| one(key, value, lock, false, locks))
 }
 
-/// The locks of which a table speaks: the one of that name, or those of a family.
+/// Returns the locks that a table name refers to: the lock with that name, or the locks of a
+/// family.
 fn named<'l>(
     name: &Spanned<String>,
     listed: &[Spanned<String>],
@@ -235,7 +239,7 @@ fn named<'l>(
     Ok(named)
 }
 
-/// One setting for one lock.
+/// Validates one setting for one lock.
 fn one(
     key: &Spanned<String>,
     value: &Spanned<Value>,
@@ -253,7 +257,8 @@ fn one(
         None => {
             let have = locks.with_setting(name);
             if have.is_empty() {
-                // It is a common one: any other key is `known` to belong to some lock.
+                // This must be a `COMMON` key, because `known` has checked that any other key
+                // belongs to some lock.
                 return Ok(());
             }
             let text = format!(
@@ -271,7 +276,7 @@ fn one(
     }
 }
 
-/// The number of servers can be chosen by every lock that the scenario is read for.
+/// Checks that, if `servers` is set, every chosen lock has a configurable number of servers.
 fn number_of_servers(
     servers: Option<&Spanned<usize>>,
     readers: &[&Description],
@@ -290,8 +295,8 @@ fn number_of_servers(
     Err(FormError::new(servers.span(), text).help(help))
 }
 
-/// The number of servers is said once for all locks: `servers`, or the lock's own setting in
-/// `[lock]`. One that is said of fewer locks goes before.
+/// Checks that the number of servers is not set both by `servers` and by a lock's own key in
+/// `[lock]`. A value in a more specific table is allowed, and takes precedence.
 fn servers_twice(
     servers: Option<&Spanned<usize>>,
     readers: &[&Description],
@@ -308,7 +313,7 @@ fn servers_twice(
     Err(FormError::new(place.clone(), text).help(help))
 }
 
-/// Each lock can be built with all its settings together.
+/// Checks that each lock can be built with its combined settings.
 fn go_together(
     settings: &LockSettings,
     servers: Option<&Spanned<usize>>,

@@ -91,7 +91,7 @@ impl Scenario {
         self.warnings_by_key(file, locks).into_iter().map(|(_, warning)| warning).collect()
     }
 
-    /// The same warnings, each with the key of its setting.
+    /// Like [`setting_warnings`](Self::setting_warnings), but also returns the key of each setting.
     pub(crate) fn warnings_by_key(
         &self,
         file: &Path,
@@ -148,9 +148,9 @@ impl Scenario {
     }
 }
 
-/// Returns the name of a scenario file with the first line in which it sets this key, in a table whose name is accepted:
-/// `FILE:LINE`. That name is `lock` for `[lock]`, `ttl` for `[lock.ttl]`, and empty at the top of the file. Without a line if the
-/// file cannot be read a second time, as a pipe cannot.
+/// Returns `FILE:LINE` for the first line that sets this key in a table whose name `is_meant`
+/// accepts. The name is `lock` for `[lock]`, `ttl` for `[lock.ttl]`, and empty at the top level.
+/// The line is omitted if the file cannot be read again, as with a pipe.
 pub fn place_of_setting(file: &Path, key: &str, is_meant: &dyn Fn(&str) -> bool) -> String {
     place_below(file, &[], key, is_meant)
 }

@@ -30,16 +30,16 @@ const LONG: Duration = Extremes::LONG;
 /// The largest number of servers or clients.
 const MOST_NODES: u64 = 12;
 
-/// The budget of a run: values without measure make runs without end, and one that is given up early
+/// The event limit of a run. Extreme values can make a run nearly endless, and stopping it early
 /// leaves time for others.
 const MOST_EVENTS: u64 = 300_000;
 
-/// The scenario of this number for this lock, drawn from the whole format of scenarios.
+/// Generates the scenario with this number for a lock, from the whole scenario format.
 pub fn draw_anything(entry: &RegisteredLock, number: u64) -> Scenario {
     let mut draw = Draw { chance: Chance::new(number, &("anything", entry.name())) };
     let known = KnownLocks::of(vec![entry.description().clone()]);
     for _ in 0..TRIES {
-        // Values that do not go together are drawn again.
+        // Try again if the values are incompatible.
         let drawn = draw.anything(entry, number).checked(&known);
         let Ok(scenario) = drawn else { continue };
         let lock = entry.build(&scenario);
@@ -52,7 +52,7 @@ pub fn draw_anything(entry: &RegisteredLock, number: u64) -> Scenario {
 }
 
 impl Draw {
-    /// Another value, in so many of a hundred cases.
+    /// Replaces `value` with a generated one, with a probability of `percent`.
     fn odd<T>(&mut self, percent: u32, value: &mut T, other: impl FnOnce(&mut Self) -> T) {
         if self.chance.percent(percent) {
             *value = other(self);
@@ -89,7 +89,7 @@ impl Draw {
         }
         self.odd_workload(percent, &mut scenario.workload);
         self.odd_network(percent, &mut scenario.network);
-        // From a stream of its own, so that it changes no other draw.
+        // A separate random stream keeps this from changing any other choice.
         let chance = Chance::new(number, &("load", lock.name));
         Self { chance }.odd_load(percent, &mut scenario);
         let chance = Chance::new(number, &("nodes", lock.name));
@@ -110,7 +110,7 @@ impl Draw {
         scenario
     }
 
-    /// A value of a setting.
+    /// Samples a value from a setting's whole range.
     fn value(&mut self, values: &Values) -> serde_json::Value {
         match values {
             Values::Duration { least, most } => {
@@ -118,7 +118,7 @@ impl Draw {
                 let (least, most) = (least.unwrap_or_default(), most.unwrap_or(LONG));
                 text(self.time(least, most)).into()
             }
-            // A share.
+            // A percentage.
             Values::Number { least, most: most @ ..100 } => {
                 self.chance.between(*least, *most).into()
             }
@@ -171,7 +171,7 @@ impl Draw {
         self.odd(percent, &mut scenario.group_commit, |_| true);
     }
 
-    /// Sets one node up otherwise than the others.
+    /// Sometimes gives the first client and the first server their own overrides.
     fn odd_nodes(&mut self, percent: u32, lock: &Description, scenario: &mut Scenario) {
         let mut own = ClientSettings::default();
         self.odd(percent, &mut own.think, |draw| Some(draw.times(SHORT, LONG)));
@@ -198,7 +198,7 @@ impl Draw {
         }
     }
 
-    /// Some of the places that are known, for servers, clients and storage.
+    /// Places the servers, the clients and the storage in random built-in locations.
     fn topology(&mut self) -> Option<Topology> {
         let places: &[&str] = self.one_of(&[&["zone-1", "zone-2", "zone-3"], &["america", "asia"]]);
         let mut some = || [(); 2].map(|()| self.one_of(places).to_owned()).to_vec();
@@ -233,7 +233,7 @@ impl Draw {
         Extremes(&mut self.chance).delay()
     }
 
-    /// Adds faults, whatever they do to promises.
+    /// Adds faults without regard to the lock's promises.
     fn troubled(
         &mut self,
         mut scenario: Scenario,

@@ -17,11 +17,11 @@ use locklab_sim::network::Delay;
 use locklab_sim::text::SignedDuration;
 use std::time::Duration;
 
-/// The largest number of clients: many of them make a run long.
+/// The maximum number of clients, because more make a run slow.
 const MOST_CLIENTS: u32 = 8;
 
 impl Draw {
-    /// The scenario with some of the amounts used up that the promise allows.
+    /// Moves a random subset of the scenario's values to the limits that the promise allows.
     pub(super) fn at_the_border(&mut self, mut scenario: Scenario, aim: &Promise) -> Scenario {
         let share = self.one_of(&[25, 50, 90]);
         for assumption in &aim.assumes {
@@ -37,7 +37,7 @@ impl Draw {
         scenario
     }
 
-    /// Changes the scenario so that it just about keeps the assumption, as far as that goes.
+    /// Changes the scenario so that it only just satisfies the assumption, where possible.
     fn use_up(&mut self, assumption: Assumption, scenario: &mut Scenario) {
         match assumption {
             Assumption::ClientPauseAtMost(most) => {
@@ -81,15 +81,15 @@ impl Draw {
             }
             Assumption::ReadsAtMostPercent(most) => scenario.workload.reads = most,
             Assumption::ClientsAtMost(most) => scenario.clients = most.min(MOST_CLIENTS) as usize,
-            // Of the waits that chance ends, one in a hundred thousand takes longer than is reckoned, and a
-            // search sees more of them: twice the time, which none of them takes.
+            // One random wait in 100,000 exceeds the estimate, and a search sees more waits than
+            // that, so allow twice the estimate.
             Assumption::TimeFor(pace) => {
                 if let Ok(needed) = promise::time_needed(pace, scenario) {
                     scenario.progress_within = (needed * 2).min(scenario.progress_within);
                 }
             }
             Assumption::FencingAtLeast(least) => scenario.fencing = least,
-            // These have no amount, or one that only plans without regard to promises have.
+            // These have no numeric limit, or limit a value that only `draw_anything` varies.
             Assumption::TimeForQuestions(_)
             | Assumption::ServiceTimeAtMost(_)
             | Assumption::DisksKeepSyncedWrites
@@ -110,7 +110,7 @@ impl Draw {
         }
     }
 
-    /// Lets so many servers die for good.
+    /// Crashes `count` servers permanently.
     fn lose_servers(&mut self, count: u32, scenario: &mut Scenario) {
         for number in 1..=count {
             let (target, lasting) =
@@ -121,13 +121,13 @@ impl Draw {
         }
     }
 
-    /// A moment before the heal.
+    /// Returns a random time before the heal.
     fn moment(&mut self, scenario: &Scenario) -> Duration {
         let heal_at = u64::try_from(scenario.heal_at.as_millis()).unwrap_or(u64::MAX);
         millis(self.chance.between(0, heal_at.saturating_sub(1)))
     }
 
-    /// A node stands still for exactly so long after an event of its own.
+    /// Pauses a node for exactly `lasts` after one of its events.
     fn pause_at(&mut self, event: Trigger, lasts: Duration, scenario: &mut Scenario) {
         if lasts.is_zero() || lasts >= scenario.heal_at {
             return;
@@ -138,7 +138,7 @@ impl Draw {
         scenario.faults.push(Fault { when, kind: pause.into() });
     }
 
-    /// The clocks of clients and those of servers are wrong by as much, mostly in opposite ways.
+    /// Makes client and server clocks drift by `percent`, usually in opposite directions.
     fn wrong_clocks(&mut self, percent: u32, scenario: &mut Scenario) {
         let (slow, fast) = (100_u32.saturating_sub(percent).max(1), 100 + percent);
         let (clients, servers) =

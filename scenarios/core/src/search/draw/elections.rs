@@ -1,6 +1,6 @@
 //! Scenarios in which several faults hit a cluster just as it elects a leader.
 //!
-//! At that moment the votes are stored, but no entry depends on them yet. A mistake in storing them
+//! At that moment the votes are stored, but no entry depends on them yet. A bug in storing them
 //! shows only if the voters restart while the new leader is silent, which independent faults rarely
 //! achieve.
 
@@ -41,7 +41,8 @@ pub(super) fn draw_election(entry: &RegisteredLock, number: u64) -> Scenario {
 }
 
 impl Draw {
-    /// Keeps a server from the others, without ending its belief that it leads.
+    /// Returns a fault that separates a server from the others, while it still considers itself the
+    /// leader.
     fn silence(&mut self, server: Target, max_millis: u64) -> FaultSpec {
         let length = millis(self.chance.between(max_millis / 5, max_millis));
         let lasting = FaultDuration::For(length);

@@ -17,7 +17,7 @@ fn millis(millis: u64) -> Duration {
     Duration::from_millis(millis)
 }
 
-/// Recognises a client that stands still at an event of its own.
+/// Returns true for a timed pause of a client at its own grant or check.
 fn is_classic(fault: &Fault) -> bool {
     let at_own_event = matches!(
         fault.when,
@@ -28,14 +28,14 @@ fn is_classic(fault: &Fault) -> bool {
             if *target == Target::Subject.into())
 }
 
-/// Recognises a typical cut, or one like it: some time after a grant.
+/// Returns true for a cut that starts some time after a grant, and so may hit a renewal.
 pub(super) fn is_cut_at_a_renewal(fault: &Fault) -> bool {
     let later = |after: &Duration| !after.is_zero();
     matches!(&fault.kind, FaultSpec::Cut(_))
         && matches!(&fault.when, StrikeTime::Event { event: Trigger::Granted, after, .. } if later(after))
 }
 
-/// So long after another moment or event.
+/// Returns the trigger with an additional delay.
 fn later(when: &StrikeTime, by: Duration) -> StrikeTime {
     when.with_delay(when.delay() + by)
 }
@@ -44,14 +44,15 @@ fn later(when: &StrikeTime, by: Duration) -> StrikeTime {
 pub(super) struct FaultDraw<'a> {
     sampler: Sampler<'a>,
     lock: &'a dyn AnyLock,
-    /// The kinds that this scenario has at all.
+    /// The kinds of fault that are enabled in this scenario.
     kinds: Vec<&'static KindInfo>,
-    /// The events for which they may wait.
+    /// The events that can trigger them.
     triggers: &'static [Trigger],
 }
 
 impl<'a> FaultDraw<'a> {
-    /// `share` percent of all kinds are switched on, but one at least.
+    /// Enables each common kind of fault with a probability of `share` percent, and always at least
+    /// one.
     pub(super) fn new(
         chance: &'a mut Chance,
         scenario: &Scenario,
@@ -75,7 +76,7 @@ impl<'a> FaultDraw<'a> {
         Self { sampler, lock, kinds, triggers: Trigger::REPORTED }
     }
 
-    /// The same with all of these kinds, and with these events for which they may wait.
+    /// Replaces the enabled kinds with all that match `kinds`, and sets their trigger events.
     pub(super) fn of_kinds(
         self,
         kinds: impl Fn(&KindInfo) -> bool,
@@ -85,7 +86,8 @@ impl<'a> FaultDraw<'a> {
         Self { kinds, triggers, ..self }
     }
 
-    /// A fault of one of the kinds that are on. `before` are those that are there already.
+    /// Generates a fault of an enabled kind. `before` lists the faults that the scenario already
+    /// has.
     pub(super) fn draw(&mut self, before: &[Fault]) -> Option<Fault> {
         let lock = self.lock;
         let mut draws = std::iter::repeat_with(|| self.draw_any(before)).take(MAX_DRAWS);
@@ -93,7 +95,8 @@ impl<'a> FaultDraw<'a> {
         self.over_by_the_heal(drawn)
     }
 
-    /// The fault, cut short if it would last beyond the heal; none if it would begin after that.
+    /// Shortens a fault so that it ends by the heal. Returns `None` if it would not start before
+    /// the heal.
     fn over_by_the_heal(&self, fault: Fault) -> Option<Fault> {
         let begins = fault.when.delay();
         let left =
@@ -127,8 +130,8 @@ impl<'a> FaultDraw<'a> {
         Fault { kind: kind.draw(&mut self.sampler, lasting, by_event), when }
     }
 
-    /// For most locks that are cut off at a renewal: sections that outlast the lease, for only then it
-    /// matters whether they renew again.
+    /// Usually returns a hold time that outlasts the lease. It is for scenarios with a cut at a
+    /// renewal, because only then does it matter whether the lock is renewed again.
     pub(super) fn long_hold(&mut self) -> Option<Span> {
         let lease = self.sampler.lease;
         let (one, other) = (
@@ -139,9 +142,9 @@ impl<'a> FaultDraw<'a> {
         self.sampler.chance.percent(70).then(|| span.into())
     }
 
-    /// A fault that can make a pause worse when the client goes on after it: the storage or the servers
-    /// are down from before that until a little after, or cannot be reached; or the storage is so
-    /// slow that the late write meets the first one of the next owner there.
+    /// Generates a fault that overlaps the end of a client's pause, and can make it worse. The
+    /// storage or a server is down, the servers are unreachable, or the storage is so slow that the
+    /// late write races with the next owner's first write.
     fn companion(&mut self, classic: &Fault) -> Fault {
         let (when, lasting) = self.about_the_end_of(classic);
         let disk = self.sampler.one_of(&[DiskLoss::Kept, DiskLoss::UnsyncedLost]);
@@ -176,8 +179,8 @@ impl<'a> FaultDraw<'a> {
         Fault { when, kind }
     }
 
-    /// The time of a fault that has to do with another one: it begins with it,
-    /// while it lasts, or shortly before it ends. Deep failures need two faults that meet.
+    /// Returns a start and a duration that overlap another fault. The new fault starts with it,
+    /// during it, or shortly before its end. Deep bugs need two overlapping faults.
     fn around(&mut self, other: &Fault) -> (StrikeTime, FaultDuration) {
         let lasts = self.millis_of(other.kind.lasting());
         let after = match self.sampler.below(4) {
@@ -190,7 +193,7 @@ impl<'a> FaultDraw<'a> {
         (when, lasting)
     }
 
-    /// From shortly before until shortly after the end of another fault.
+    /// Returns a start and a duration that span the end of another fault.
     fn about_the_end_of(&mut self, other: &Fault) -> (StrikeTime, FaultDuration) {
         let lasts = self.millis_of(other.kind.lasting());
         let ahead = self.sampler.chance.between(1, (self.sampler.lease / 2).min(lasts).max(1));
@@ -208,8 +211,8 @@ impl<'a> FaultDraw<'a> {
         }
     }
 
-    /// Mostly at an event, for most deep failures need a fault right after one: often exactly
-    /// then, sometimes a little later.
+    /// Chooses when a fault starts. This is usually at or shortly after an event, because most deep
+    /// bugs need a fault right after one.
     fn when(&mut self) -> StrikeTime {
         if self.sampler.chance.percent(35) {
             return StrikeTime::At(millis(
@@ -234,7 +237,8 @@ impl<'a> FaultDraw<'a> {
         }
     }
 
-    /// An event that the lock shows: steps of agreement are for those that have to agree.
+    /// Chooses a trigger event. Two-phase commit events are used only for a lock with several
+    /// servers.
     fn trigger(&mut self) -> Trigger {
         use Trigger::{Began, Decided, InDoubt, Prepared, Voted};
         let agrees = [Began, Prepared, Voted, Decided, InDoubt];
@@ -246,8 +250,8 @@ impl<'a> FaultDraw<'a> {
         }
     }
 
-    /// A duration with which it surely ends before the heal: for a moment, for a good part of a
-    /// lease, or for longer than one.
+    /// Chooses a duration that ends by the heal: brief, a large part of a lease, longer than a
+    /// lease, or until the heal.
     fn lasting(&mut self, when: &StrikeTime) -> FaultDuration {
         let begins = u64::try_from(when.delay().as_millis()).unwrap_or(0);
         let left = self.sampler.heal_at.saturating_sub(begins).max(1);

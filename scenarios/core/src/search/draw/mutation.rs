@@ -8,10 +8,11 @@ use crate::scenario::{KnownLocks, Scenario};
 use locklab_protocols::contract::Promise;
 use locklab_sim::chance::Chance;
 
-/// A scenario of this number, made of another one by up to three small changes: a fault less, one
-/// more, one at another time, one of a second scenario; another network, workload or setting.
+/// Derives the scenario with this number from `parent`, by up to three small changes. A change
+/// removes, adds or moves a fault, copies a fault from `other`, or replaces the network, the
+/// workload or the settings.
 ///
-/// As a rule it keeps what some promise assumes, if the other one did.
+/// If `parent` satisfies the assumptions of a promise, the result usually does too.
 pub fn mutate(
     entry: &RegisteredLock,
     parent: &Scenario,
@@ -30,7 +31,7 @@ pub fn mutate(
     for _ in 0..draw.chance.between(1, 3) {
         let changed = draw.changed(entry, &scenario, other);
         let Ok(changed) = changed.checked(&known) else { continue };
-        // Settings make the promises; a changed lock may assume something else.
+        // Promises depend on the settings, so the changed lock may have different assumptions.
         let lock = entry.build(&changed);
         let keeps = aim.is_none_or(|aim| {
             let promises = lock.promises();
@@ -45,7 +46,7 @@ pub fn mutate(
 }
 
 impl Draw {
-    /// One small change.
+    /// Returns the scenario with one random change.
     fn changed(
         &mut self,
         entry: &RegisteredLock,

@@ -91,7 +91,7 @@ fn adapt(scenario: &mut Scenario, assumption: Assumption) {
         Assumption::ReadsAtMostPercent(most) => workload.reads = most,
         Assumption::ClientsAtMost(most) => scenario.clients = most.max(1) as usize,
         Assumption::TimeFor(pace) => {
-            // Clients that poll need the previous holder to stay away for a while.
+            // Polling clients need the previous holder to leave the lock free for a while.
             let rest = pace.poll.unwrap_or_default() / 3;
             workload.think = (rest..=workload.think.longest.max(rest * 2)).into();
             let hold = workload.hold.longest.min(pace.patience / 20).min(millis(200));

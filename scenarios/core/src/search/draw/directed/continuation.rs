@@ -68,7 +68,7 @@ fn last_end(scenario: &Scenario, starts: &[Duration]) -> Duration {
 }
 
 /// Returns the fault changed to end at `now`, or to deliver the messages that it has delayed right
-/// after `now`. `None` if it is over by then.
+/// after `now`. Returns `None` if it has ended by then.
 fn ended_at(fault: &Fault, now: Duration) -> Option<Fault> {
     let elapsed = now.checked_sub(fault.when.moment()?).filter(|time| !time.is_zero())?;
     let FaultDuration::For(length) = fault.kind.lasting() else { return None };

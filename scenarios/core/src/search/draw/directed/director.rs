@@ -25,7 +25,7 @@ pub(in crate::search) struct Director {
     aim: Promise,
     strikes: Vec<Strike>,
     lengths: Lengths,
-    /// The number of strikes that are left of the current burst, and the end of its last fault.
+    /// The number of strikes left in the current burst, and the end time of its last fault.
     left: u32,
     end: Duration,
 }
@@ -69,7 +69,8 @@ impl Director {
         with_progress_bound(scenario, lock)
     }
 
-    /// Adds faults at a step that has just been taken. Returns the time until which it rests.
+    /// Adds faults at a step that has just been taken. Returns the time until which it adds no
+    /// more.
     fn strike(
         &mut self,
         scenario: &mut Scenario,

@@ -1,4 +1,5 @@
-//! A continuation returns to its state, and the faults that a director adds replay.
+//! Tests that a continuation reaches its origin's state, and that the faults added by a director
+//! replay.
 
 use super::*;
 use crate::registry::Registry;
