@@ -9,7 +9,6 @@ mod races;
 mod rare_work;
 mod servers;
 #[path = "../thorough/applications/shop.rs"]
-#[expect(dead_code, reason = "the other tests use the rest")]
 mod shop;
 #[path = "../processes/small_lock.rs"]
 #[expect(dead_code, reason = "the other tests use the rest")]

@@ -1,7 +1,7 @@
 //! `locklab test DIR --new` on existing projects, and the settings that their `app.toml` needs.
 
 use super::generated_builds::calls;
-use super::{CHECK, Project, WORK, is_installed, skip};
+use super::{CHECK, Project, WORK, is_installed};
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
