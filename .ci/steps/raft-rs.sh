@@ -2,6 +2,8 @@
 # Tests the example lock on raft-rs: it passes, and each of its mistakes is caught with a command that replays it.
 #
 #     raft-rs.sh [lint | correct | mistakes | model | as_a_user | omnipaxos]...
+#
+# MISTAKES is a pattern that selects some of the mistakes.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
@@ -73,7 +75,7 @@ correct() {
 
 mistakes() {
     record_baseline
-    for mistake in "$example"/mistakes/*.patch; do
+    for mistake in "$example"/mistakes/${MISTAKES:-*}.patch; do
         basename "$mistake"
         enter "$(basename "$mistake" .patch)"
         expect 101 'It is saved in' ./faults random_scenarios

@@ -37,10 +37,11 @@ fn every_model_begins_at_every_size() {
 /// Searches that are longer than this are looked at by whoever runs them.
 #[test]
 fn small_searches_try_what_they_watch() {
-    const SHORT: Limits = Limits { threads: 2, breadth: 40_000, states: 1 };
+    let breadth = if std::env::var_os("LOCKLAB_FULL").is_some() { 40_000 } else { 10_000 };
+    let short = Limits { threads: 2, breadth, states: 1 };
     let mut finished = 0;
     for check in model_checks(&descriptions(), ModelSize::default()) {
-        let found = check.check(SHORT, &mut |_| true);
+        let found = check.check(short, &mut |_| true);
         if found.outcomes.iter().any(|(_, outcome)| *outcome == CheckOutcome::Stopped) {
             continue;
         }

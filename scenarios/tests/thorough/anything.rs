@@ -42,8 +42,10 @@ fn broken(entry: &RegisteredLock, number: u64) -> Vec<String> {
 
 #[test]
 fn whatever_is_drawn_no_promise_breaks() {
-    let (first, runs) =
-        (asked("ANYTHING_FIRST").unwrap_or(1), asked("ANYTHING_RUNS").unwrap_or(RUNS));
+    let (first, runs) = (
+        asked("ANYTHING_FIRST").unwrap_or(1),
+        asked("ANYTHING_RUNS").unwrap_or(crate::share_of(RUNS)),
+    );
     let shelf = Registry::shelf();
     let all =
         shelf.entries().iter().flat_map(|entry| (first..first + runs).map(move |n| (entry, n)));

@@ -36,7 +36,8 @@ crash = { target = "holder", for = "10ms" }
 fn what_was_meant_for_a_former_life_breaks_no_promise() {
     let scenario = Scenario::from_toml("some.toml", DIES_WHILE_IT_ASKS).expect("a scenario");
     let stop = AtomicBool::new(false);
-    let found = compare(&Registry::shelf(), &[scenario], 1..101, &|_| {}, &stop);
+    let found =
+        compare(&Registry::shelf(), &[scenario], 1..1 + crate::share_of(100), &|_| {}, &stop);
     let broken =
         found.cells.iter().filter(|cell| cell.promised && cell.verdict == Judgement::Broken);
     let told: Vec<String> = broken

@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 fn a_drawn_scenario_is_the_same_when_it_is_written_and_read() {
     let shelf = Registry::shelf();
     for entry in shelf.entries() {
-        for number in 0..150 {
+        for number in 0..crate::share_of(150) {
             let drawn = draw(entry, number);
             assert_eq!(drawn, draw(entry, number));
             let text = drawn.to_toml();
@@ -111,9 +111,10 @@ fn some_scenarios_are_controls() {
 /// A plan stays one whatever is changed in it, and the same numbers change the same.
 #[test]
 fn a_mutated_plan_is_a_plan() {
+    let plans = crate::share_of(60);
     for entry in Registry::shelf().entries() {
         let mut changed = 0;
-        for number in 1..=60 {
+        for number in 1..=plans {
             let (parent, other) = (draw(entry, number), draw(entry, number + 1));
             let made = mutate(entry, &parent, &other, number);
             assert_eq!(made, mutate(entry, &parent, &other, number));
@@ -121,9 +122,9 @@ fn a_mutated_plan_is_a_plan() {
             assert_eq!(read.as_ref().ok(), Some(&made), "{}", made.to_toml());
             assert!(made.is_for(entry.build(&made).as_ref()));
             let same = Scenario { name: parent.name.clone(), ..made.clone() };
-            changed += usize::from(same != parent);
+            changed += u64::from(same != parent);
         }
-        assert!(changed > 40, "{}: {changed}", entry.name());
+        assert!(changed * 3 > plans * 2, "{}: {changed}", entry.name());
     }
 }
 
