@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Validates one profile against its running library. `cargo thorough validation` checks every profile against the recorded runs.
+# Validates one profile against its running library. `cargo thorough validation -- --ignored` checks every profile against the recorded runs.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh

@@ -1,7 +1,7 @@
 //! The pages for people, README and book: what they show is what the commands print, what they point at
 //! is there, and what is made from the types says what the types say.
 //!
-//! After a change, `LOCKLAB_REWRITE=1 cargo thorough pages` writes the outputs and the
+//! After a change, `LOCKLAB_REWRITE=1 cargo thorough -- --include-ignored pages::shown` writes the outputs and the
 //! pages that are made anew; read the difference before you commit it.
 
 mod links;

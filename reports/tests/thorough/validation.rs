@@ -33,6 +33,7 @@ fn results_belong_to_the_recorded_runs() {
 }
 
 #[test]
+#[ignore = "repeats the runs of every real product; `.ci/release products` runs it"]
 fn profiles_still_have_the_published_differences() {
     let records = records();
     for pair in Pair::built_in() {

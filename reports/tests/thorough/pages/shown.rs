@@ -154,8 +154,9 @@ fn at(path: &str) -> Vec<Page> {
 
 /// A test for each part of the book: they share the cores, and an author runs the one that matters.
 macro_rules! real {
-    ($($name:ident: $path:literal,)*) => {
+    ($($(#[$attribute:meta])* $name:ident: $path:literal,)*) => {
         $(#[test]
+        $(#[$attribute])*
         fn $name() {
             hold(&at($path));
         })*
@@ -169,6 +170,7 @@ real! {
     the_introduction_is_real: "docs/introduction.md",
     the_comparison_is_real: "docs/comparison.md",
     the_tutorial_is_real: "docs/tutorial.md",
+    #[ignore = "takes minutes; `.ci/release manual` runs it"]
     guides_are_real: "docs/how-to/",
     explanations_are_real: "docs/explanation/",
     the_reference_is_real: "docs/reference/",
