@@ -22,7 +22,6 @@ mod pages;
 mod paths;
 mod products;
 #[path = "../all/program.rs"]
-#[expect(dead_code, reason = "the other tests use the rest")]
 mod program;
 mod shards;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
