@@ -7,7 +7,7 @@ use locklab::scenarios::questions::{Question, RunId, Setup, Stall, Subject};
 const BUDGET: u64 = 50;
 
 /// No starting point comes from a search with this seed. Change it when you add one that does.
-const SEED: u64 = 80_001;
+const SEED: u64 = 120_001;
 
 /// Returns true if a stall is both a quarter and a second longer than another.
 pub(super) fn is_clearly_longer(found: Stall, known: Stall) -> bool {
