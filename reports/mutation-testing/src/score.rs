@@ -189,6 +189,10 @@ impl ModelTrial {
     pub fn words(&self) -> String {
         match &self.catch {
             None => format!("no ({} states)", self.states),
+            // A random walk or a panic has no shortest counterexample.
+            Some(Catch { guarantee, .. }) if self.moves == 0 => {
+                format!("{guarantee}, after {} states", self.states)
+            }
             Some(Catch { guarantee, .. }) => {
                 format!("{guarantee}, {} steps, {} states", self.moves, self.states)
             }
