@@ -38,7 +38,7 @@ fn read(folder: &Path, name: &str) -> String {
     fs::read_to_string(folder.join(name)).unwrap_or_else(|why| panic!("{name}: {why}"))
 }
 
-/// Returns true if whoever started a process lets it ignore the end of its terminal (SIGHUP).
+/// Returns true if a process ignores SIGHUP, as it does under `nohup`.
 fn outlives_its_terminal(process: &str) -> bool {
     let status = fs::read_to_string(format!("/proc/{process}/status")).expect("it runs");
     let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:")).expect("a mask");
