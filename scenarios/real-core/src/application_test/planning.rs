@@ -1,8 +1,11 @@
 //! Chooses the cases of a test from the operations of earlier runs.
 
+mod all_copies;
 mod baseline;
 mod faults;
+mod jobs;
 mod long;
+mod order;
 mod points;
 mod races;
 mod rare;
@@ -10,6 +13,7 @@ mod recovery;
 mod search;
 mod standard;
 mod survey;
+mod takeover;
 #[cfg(test)]
 mod tests;
 mod tier;
@@ -18,6 +22,8 @@ mod waits;
 pub(super) use baseline::{baseline, diagnose, unsurveyed_work};
 pub(super) use faults::enumerated;
 pub(super) use long::longer_outage;
+use order::in_turn;
+pub(super) use order::ranks;
 pub(super) use rare::{RareWork, look_ahead};
 pub(super) use recovery::Recovery;
 pub(super) use search::Search;

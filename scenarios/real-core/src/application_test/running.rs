@@ -1,8 +1,10 @@
 //! Runs one case in virtual time, and records its history.
 
+mod aim;
 mod case;
 mod driver;
 mod history;
+mod patience;
 mod runner;
 
 pub(super) use case::{

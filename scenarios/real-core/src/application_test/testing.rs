@@ -1,6 +1,7 @@
 //! Connects the planner and the runner to the campaign.
 
 mod cause;
+mod follow_ups;
 mod progress;
 mod replay;
 mod tester;

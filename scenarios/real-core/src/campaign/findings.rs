@@ -19,6 +19,11 @@ pub(crate) trait Cause: Clone + Ord + Send {
         self == other
     }
 
+    /// False if it cannot tell two bugs with the same harm apart.
+    fn is_specific(&self) -> bool {
+        true
+    }
+
     /// True if both break the same rule.
     fn is_same_harm(&self, other: &Self) -> bool {
         self == other
@@ -60,6 +65,14 @@ struct Group<R: Runner> {
     doubts: u32,
 }
 
+impl<R: Runner> Group<R> {
+    /// The members that decide what else belongs to it. One that explains everything does so only alone.
+    fn deciding(&self) -> impl Iterator<Item = &Finding<R>> {
+        let has_specific = self.members.iter().any(|it| it.cause.is_specific());
+        self.members.iter().filter(move |it| it.cause.is_specific() == has_specific)
+    }
+}
+
 pub(super) struct Findings<R: Runner> {
     /// One for each finding of the report, in the same order.
     groups: Vec<Group<R>>,
@@ -84,7 +97,7 @@ impl<R: Runner> Findings<R> {
     /// The position of the finding that seems to account for a violation.
     pub(super) fn explanation(&self, cause: &R::Cause) -> Option<usize> {
         let explains = |member: &Finding<R>| member.cause.explains(cause);
-        self.groups.iter().position(|group| group.members.iter().any(explains))
+        self.groups.iter().position(|group| group.deciding().any(explains))
     }
 
     /// True if a case has the faults of a known bug, which would probably hide any other.
@@ -120,7 +133,7 @@ impl<R: Runner> Findings<R> {
         let is_related = |it: &Finding<R>| {
             it.is_accepted == is_accepted && (it.cause.explains(cause) || cause.explains(&it.cause))
         };
-        self.groups.iter().position(|group| group.members.iter().take(members).any(is_related))
+        self.groups.iter().position(|group| group.deciding().take(members).any(is_related))
     }
 
     /// Adds a bug as a new finding, or as a variant of a known one. Returns the position and the

@@ -88,7 +88,7 @@ pub(crate) fn run<R: Runner, W: Workload<R>>(
     budget: &Budget<'_>,
     observer: &dyn Observer<R::Artifact>,
 ) -> TestReport {
-    let schedule = Schedule::new(jobs, budget.options.shard);
+    let schedule = Schedule::new(jobs, budget.options.shard, W::GUESSES);
     let (mut tally, issued) = (Tally::new(stamp(report, budget)), u64::from(first.is_some()));
     tally.report.suite.planned = schedule.remaining(Source::Standard) + issued;
     tally.report.boundaries.planned = schedule.remaining(Source::Enumerated);

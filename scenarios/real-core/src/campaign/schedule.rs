@@ -2,6 +2,9 @@
 //!
 //! The standard cases come first, because a test is inconclusive without them. The other sources then
 //! share the work, which is measured in the engine's steps so that the order is deterministic.
+//!
+//! If the standard cases rest on guesses, they must not use up the whole test. Enumerated cases are then
+//! mixed in.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -10,6 +13,10 @@ pub(crate) const STEPS_PER_RUN: u64 = 500;
 
 /// The work that is charged for a run that ended early, so that its kind is not repeated often.
 pub(crate) const FAILED_RUN_STEPS: u64 = 100_000;
+
+/// After this many standard cases, an enumerated one is mixed in after each group of this size.
+const UNMIXED_CASES: u64 = 20;
+const MIXED_GROUP: u64 = 4;
 
 /// Where a case comes from.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -58,12 +65,15 @@ pub(super) struct Schedule<C, P> {
     queues: BTreeMap<Source, VecDeque<Job<C, P>>>,
     /// The work that each source has had, divided by its share.
     work: BTreeMap<Source, u64>,
+    /// The standard cases until an enumerated one is mixed in, if any is.
+    until_mixed: Option<u64>,
 }
 
 impl<C, P> Schedule<C, P> {
     /// Keeps the jobs of one shard, from 1.
-    pub(super) fn new(jobs: Vec<Job<C, P>>, (shard, shards): (u64, u64)) -> Self {
-        let mut schedule = Self { queues: BTreeMap::new(), work: BTreeMap::new() };
+    pub(super) fn new(jobs: Vec<Job<C, P>>, (shard, shards): (u64, u64), mixes: bool) -> Self {
+        let until_mixed = mixes.then_some(UNMIXED_CASES + MIXED_GROUP);
+        let mut schedule = Self { queues: BTreeMap::new(), work: BTreeMap::new(), until_mixed };
         let dealt = jobs.into_iter().zip((1..=shards).cycle());
         dealt.filter(|(_, own)| *own == shard).for_each(|(job, _)| schedule.add(job));
         schedule
@@ -91,7 +101,17 @@ impl<C, P> Schedule<C, P> {
     pub(super) fn next(&mut self) -> Option<Job<C, P>> {
         let sources = self.queues.keys().copied().filter(|source| self.remaining(*source) > 0);
         let work = |source: &Source| self.work.get(source).copied().unwrap_or(0);
-        let source = sources.chain([Source::Random]).min_by_key(work)?;
+        let mut source = sources.chain([Source::Random]).min_by_key(work)?;
+        if source == Source::Standard && self.remaining(Source::Enumerated) > 0 {
+            match &mut self.until_mixed {
+                Some(count @ 0) => {
+                    *count = MIXED_GROUP;
+                    source = Source::Enumerated;
+                }
+                Some(count) => *count -= 1,
+                None => {}
+            }
+        }
         self.queues.get_mut(&source)?.pop_front()
     }
 }

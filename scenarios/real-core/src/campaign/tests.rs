@@ -5,7 +5,7 @@ use super::fault::Action::{self, Cancel, Crash, Pause, PowerOff, Reset};
 use super::findings::{Cause, Finding, Findings};
 use super::replay::Outcome;
 use super::run::{Plan, run};
-use super::schedule::{Job, Source};
+use super::schedule::{Job, Schedule, Source};
 use super::tally::Tally;
 use super::workload::{Case, Observation, Runner, Summary, Witness, Workload, too_costly};
 use super::{Observer, ReplayLimits, Settings, TestOptions, story};
@@ -196,6 +196,17 @@ fn only_the_standard_cases_outlast_the_default_time() {
     assert_eq!(runs(Settings::timed(over.clone())), 0);
     assert_eq!(runs(Settings::untimed(over.clone())), 2);
     assert_eq!(runs(Settings::untimed(TestOptions { max_runs: Some(3), ..over })), 3);
+}
+
+#[test]
+fn a_fifth_of_a_long_list_of_guesses_is_given_to_enumerated_cases() {
+    let enumerated = |mixes| {
+        let jobs = [Source::Standard, Source::Enumerated]
+            .map(|it| (0..60).map(move |_| it.job::<(), ()>(())));
+        let mut schedule = Schedule::new(jobs.into_iter().flatten().collect(), (1, 1), mixes);
+        Vec::from_iter((1..=40).filter(|_| schedule.next().unwrap().source == Source::Enumerated))
+    };
+    assert_eq!([true, false].map(enumerated), [vec![25, 30, 35, 40], vec![]]);
 }
 
 #[test]

@@ -10,7 +10,7 @@ use locklab_scenarios_core::test_report::{TestFinding, TestReport};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// A run that records more messages and lines of output than this is ended.
+/// A run that records more entries than this is ended.
 pub(crate) const MAX_ENTRIES: usize = 190_000;
 
 pub(crate) fn too_costly() -> RealError {
@@ -107,6 +107,9 @@ pub(crate) struct Observation<R: Runner, P> {
 pub(crate) trait Workload<R: Runner>: Send {
     /// Why a case is run.
     type Purpose: Copy + Default + Send;
+
+    /// Whether the standard cases rest on a guess about which steps matter.
+    const GUESSES: bool = false;
 
     /// The next case of the search, if there is a search.
     fn random(&mut self) -> Option<(Self::Purpose, R::Case)>;

@@ -26,6 +26,46 @@ pub(crate) struct Exception {
     pub(crate) is_deliberate: bool,
 }
 
+/// The output without the errors that its runtime has marked as not fatal: the exceptions that Python ignores
+/// in a finalizer or while logging, and the warnings of Node.js.
+pub(crate) fn without_ignored(output: &str) -> String {
+    let lines = Vec::from_iter(output.split_inclusive('\n'));
+    let mut kept = String::new();
+    let mut rest = &lines[..];
+    while let [line, later @ ..] = rest {
+        let skipped = if line.starts_with("Exception ignored ") {
+            tracebacks(later)
+        } else if line.starts_with("--- Logging error ---") {
+            later.iter().position(|it| it.starts_with("Arguments:")).map_or(0, |at| at + 1)
+        } else if line.starts_with("(node:") && line.contains("Warning: ") {
+            indented(later)
+        } else {
+            kept += line;
+            0
+        };
+        rest = &later[skipped..];
+    }
+    kept
+}
+
+fn indented(lines: &[&str]) -> usize {
+    lines.iter().take_while(|it| it.starts_with([' ', '\t'])).count()
+}
+
+/// The number of lines of the chain of Python tracebacks with which some lines begin.
+fn tracebacks(lines: &[&str]) -> usize {
+    if !lines.first().is_some_and(|it| it.starts_with("Traceback (most recent call last)")) {
+        return 0;
+    }
+    let end = lines.len().min(indented(&lines[1..]) + 2);
+    match &lines[end..] {
+        ["\n", link, "\n", rest @ ..] if link.contains("he above exception") => {
+            end + 3 + tracebacks(rest)
+        }
+        _ => end,
+    }
+}
+
 pub(crate) fn find(output: &str) -> Option<Exception> {
     let lines = Vec::from_iter(output.lines());
     python(&lines).or_else(|| pytest(&lines)).or_else(|| stack_trace(&lines)).or_else(|| {

@@ -76,7 +76,7 @@ impl Outcome {
 
     /// The gist of the output.
     fn reason(&self) -> String {
-        let output = String::from_utf8_lossy(&self.output);
+        let output = significant(&self.output);
         let told = output.split_inclusive('\n').filter(|it| !it.starts_with(INLINE_CONTEXT));
         let last = || last_lines(&String::from_iter(told));
         exception::find(&output).map_or_else(last, |it| shortened(&it.text))
@@ -84,7 +84,7 @@ impl Outcome {
 
     /// Its uncaught exception, or else its last line.
     pub(crate) fn last_words(&self) -> Option<String> {
-        let output = String::from_utf8_lossy(&self.output);
+        let output = significant(&self.output);
         let last = || output.lines().map(shortened).rfind(|line| !line.is_empty());
         exception::find(&output).map(|it| shortened(&it.text)).or_else(last)
     }
@@ -104,7 +104,7 @@ impl Outcome {
             _ => return Verdict::Failed(self.describe()),
         };
         // A check that passes may print any data.
-        let output = String::from_utf8_lossy(if code == 0 { &self.stderr } else { &self.output });
+        let output = significant(if code == 0 { &self.stderr } else { &self.output });
         let exception = exception::find(&output);
         let is_meant = exception.as_ref().is_some_and(|it| it.is_deliberate);
         // The message of a deliberate exception may quote data too.
@@ -133,6 +133,10 @@ impl Outcome {
         let wrong = || format!("it must print a number, but printed: {}", last_lines(&stdout));
         number.filter(|it: &f64| it.is_finite()).ok_or_else(wrong)
     }
+}
+
+fn significant(output: &[u8]) -> String {
+    exception::without_ignored(&String::from_utf8_lossy(output))
 }
 
 fn is_trouble(line: &str) -> bool {
@@ -237,6 +241,33 @@ mod tests {
         ] {
             for code in [0, 1] {
                 assert!(matches!(verdict(code, output), Verdict::Failed(_)), "{output}");
+            }
+        }
+    }
+
+    #[test]
+    fn an_error_that_the_runtime_ignores_changes_no_verdict() {
+        let closed = python("/v/lib/python3/loop.py", "raise error", "OSError: Connection refused");
+        let chain = format!(
+            "{closed}\nDuring handling of the above exception, another exception occurred:\n\n{closed}"
+        );
+        let accident = python("c.py", "count = int(text)", "ValueError: invalid literal");
+        for ignored in [
+            format!("Exception ignored in: <function Connection.__del__ at 0x7f>\n{closed}"),
+            format!("Exception ignored in atexit callback: <function close>\n{chain}"),
+            format!("--- Logging error ---\n{closed}Call stack:\nMessage: 'a'\nArguments: ()\n"),
+            "(node:7) DeprecationWarning: old\n    at f (/app/node_modules/a.js:3:9)\n".to_owned(),
+        ] {
+            assert_eq!(verdict(0, &ignored), Verdict::Held, "{ignored}");
+            assert_eq!(
+                verdict(1, &format!("twice\n{ignored}")),
+                Verdict::Violated("twice".to_owned())
+            );
+            for output in [format!("{accident}{ignored}"), format!("{ignored}{accident}")] {
+                assert_eq!(
+                    verdict(0, &output),
+                    Verdict::Failed("ValueError: invalid literal".to_owned())
+                );
             }
         }
     }

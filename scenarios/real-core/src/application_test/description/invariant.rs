@@ -133,6 +133,11 @@ impl Invariant {
         self.always == Some(true)
     }
 
+    /// Whether a later attempt can succeed after one has failed.
+    pub(crate) fn can_heal(&self) -> bool {
+        !self.must_always_hold() && !matches!(self.test, Test::AtMostOnce(_))
+    }
+
     /// Whether it checks data, and may fail for a while.
     pub(crate) fn may_forgive(&self) -> bool {
         !self.must_always_hold() && matches!(self.test, Test::Command(_) | Test::NoRows(_))

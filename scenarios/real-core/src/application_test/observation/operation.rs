@@ -59,6 +59,13 @@ impl Operation {
             || self.status == Some(Status::Empty) && is_refusal && !self.request.is_commit
     }
 
+    /// The label of its request, if it has changed something. That of a reply can depend on the data.
+    pub(crate) fn success_label(&self) -> Option<&String> {
+        let conclusion =
+            self.conclusion().filter(|_| self.effect == Effect::Change && !self.is_denied())?;
+        Some(&self.asked.as_ref().unwrap_or(conclusion).label)
+    }
+
     /// What it reads and writes, and what it commits.
     pub(crate) fn accesses(&self) -> impl Iterator<Item = &Access> {
         [&self.request].into_iter().chain(&self.commits).flat_map(|it| &it.accesses)

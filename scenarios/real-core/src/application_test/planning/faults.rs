@@ -1,8 +1,8 @@
 //! The faults that can be injected, and the messages that they can hit.
 
 use super::points::Point;
+use super::standard::Standard;
 use super::survey::Survey;
-use super::tier::Planned;
 use crate::application_test::description::application::Application;
 use crate::application_test::observation::{Effect, Message, Operation, Party, Step};
 use crate::application_test::running::{Case, Fault, History, QUICK_RESTART, Site};
@@ -44,6 +44,9 @@ pub(super) const FAULTS: [(bool, Action); 26] = [
 
 /// How many neighbours in [`FAULTS`] are equally promising.
 const FAULTS_PER_RANK: usize = 5;
+
+/// The fraction of the golden ratio, in 32 bits. Its multiples are spread evenly.
+const GOLDEN_RATIO: u32 = 0x9e37_79b9;
 
 /// How many repetitions of known steps get faults too.
 const MAX_REPEATS: usize = 60;
@@ -162,7 +165,9 @@ pub(super) fn all_faults(application: &Application, survey: &Survey) -> Vec<Faul
                     number / FAULTS_PER_RANK + rank + 2 * size_rank,
                     action.is_partition() && position % 2 == 0,
                 );
-                ranked.extend(fault.map(|fault| (rank, Fault { backoff, ..fault })));
+                // A test reaches only the first few, so these must not all be of one kind or at one step.
+                let scatter = (ranked.len() as u32).wrapping_mul(GOLDEN_RATIO);
+                ranked.extend(fault.map(|fault| ((rank, scatter), Fault { backoff, ..fault })));
             }
         }
     }
@@ -177,15 +182,20 @@ pub(super) fn place(fault: &Fault) -> Place {
     (fault.sent_ns, fault.worker, fault.peer, fault.action, fault.after_clock_reads)
 }
 
-/// The cases with one fault that are not among the standard ones.
+/// The further cases of a test. Every second one is any fault at any message, and so depends on no guess
+/// about the steps.
 pub(crate) fn enumerated(
     application: &Application,
     survey: &Survey,
-    standard: &[Planned],
+    standard: &Standard,
 ) -> Vec<Case> {
-    let mut seen = BTreeSet::from_iter(standard.iter().flat_map(|it| &it.case.faults).map(place));
-    let all = super::waits::further_faults(application, survey)
-        .into_iter()
-        .chain(all_faults(application, survey));
-    all.filter(|it| seen.insert(place(it))).map(|it| survey.base.with_faults(vec![it])).collect()
+    let mut seen =
+        BTreeSet::from_iter(standard.cases.iter().flat_map(|it| &it.case.faults).map(place));
+    let mut cases = |all: Vec<Fault>| {
+        let new = all.into_iter().filter(|it| seen.insert(place(it)));
+        Vec::from_iter(new.map(|it| survey.base.with_faults(vec![it])))
+    };
+    let at_messages = cases(all_faults(application, survey));
+    let in_waits = cases(super::waits::further_faults(application, survey));
+    super::in_turn(at_messages, super::in_turn(standard.deferred.clone(), in_waits))
 }

@@ -3,6 +3,7 @@
 //! Such a step changes something, or is the read that leads up to a change. Earlier reads are not
 //! points, because a fault after the last one leaves them all stale.
 
+use super::jobs;
 use crate::application_test::description::ticks::{SECOND, duration};
 use crate::application_test::observation::{Effect, Focus, Operation, Party, Step, Vocabulary};
 use crate::application_test::running::LATE_LEAD;
@@ -24,7 +25,7 @@ pub(super) enum Phase {
     Work,
     /// It occurs only before the work, and has nothing to do with that.
     StartUp,
-    /// It keeps writing the same thing, which neither the checks nor the work's claims depend on.
+    /// It keeps writing the same thing outside the jobs, and neither the checks nor the work's claims depend on that.
     Heartbeat,
 }
 
@@ -94,8 +95,10 @@ impl<'a> Trace<'a> {
             |it: &&Operation| lead_ins.get(&it.route.worker).is_some_and(|own| it.at >= own.1);
         let is_central = |it: &Operation| is_work(it) || it.request.is_claim && !it.is_denied();
         let central = resources(self.operations.iter().filter(|it| is_central(it)));
+        let in_jobs = jobs::operations(self.operations, &self.steps, self.focus);
+        let job_steps = BTreeSet::from_iter(in_jobs.into_iter().map(|it| &self.steps[it]));
         let end = self.operations.last().map_or(Time::ZERO, |it| it.at);
-        let phase = |all: &[&Operation]| {
+        let phase = |step: &Step, all: &[&Operation]| {
             let mut by_worker = BTreeMap::<_, Vec<_>>::new();
             all.iter().for_each(|it| by_worker.entry(it.route.worker).or_default().push(*it));
             let (first, service) = (all[0], all[0].route.service);
@@ -127,13 +130,14 @@ impl<'a> Trace<'a> {
                 && by_worker.values().any(keeps_beating)
                 && !all.iter().any(|it| is_central(it))
                 && !writes(&central)
+                && !job_steps.contains(step)
             {
                 Phase::Heartbeat
             } else {
                 Phase::Work
             }
         };
-        occurrences.into_iter().map(|(step, all)| (step, phase(&all))).collect()
+        occurrences.into_iter().map(|(step, all)| (step, phase(step, &all))).collect()
     }
 
     /// The points after a time, in the order of each command's program.
@@ -146,9 +150,12 @@ impl<'a> Trace<'a> {
         let is_target = |it: &Operation| {
             !it.route.is_reliable && it.conclusion().is_some_and(|it| it.sent > after)
         };
-        for (operation, step) in
-            self.iter().filter(|it| it.0.effect != Effect::Chatter && is_target(it.0))
-        {
+        let in_jobs = jobs::operations(self.operations, &self.steps, self.focus);
+        for (index, (operation, step)) in self.iter().enumerate() {
+            if operation.effect == Effect::Chatter || !is_target(operation) {
+                continue;
+            }
+            let is_in_job = in_jobs.contains(&index);
             let (route, phase) = (operation.route, phases[step]);
             if !operation.is_visible() {
                 if route.party != Party::Server {
@@ -174,7 +181,10 @@ impl<'a> Trace<'a> {
                 let (read, next) =
                     (own.or(of_worker.remove(&route.worker)), own.map(|_| step.clone()));
                 if let Some((operation, step)) = read.filter(|_| phase == Phase::Work) {
-                    points.add(Point { key: Key { next, ..Key::of(step) }, operation, phase });
+                    points.add(
+                        Point { key: Key { next, ..Key::of(step) }, operation, phase },
+                        is_in_job,
+                    );
                 }
                 let previous = changes
                     .get(&route.worker)
@@ -182,12 +192,15 @@ impl<'a> Trace<'a> {
                 occurrence = previous.map_or(0, |it| (it.2 + 1).min(BATCH_POINTS - 1));
                 changes.insert(route.worker, (operation, step, occurrence));
             }
-            points.add(Point { key: Key { occurrence, ..Key::of(step) }, operation, phase });
+            points.add(
+                Point { key: Key { occurrence, ..Key::of(step) }, operation, phase },
+                is_in_job,
+            );
         }
         // A command that only reads has its last read as its step.
         for (operation, step) in of_worker.into_values() {
             if points.all.iter().all(|it| it.key.step.role != step.role) {
-                points.add(Point { key: Key::of(step), operation, phase: Phase::Work });
+                points.add(Point { key: Key::of(step), operation, phase: Phase::Work }, false);
             }
         }
         points.finish()
@@ -211,14 +224,18 @@ impl Key {
 #[derive(Default)]
 struct Points<'a> {
     all: Vec<Point<'a>>,
+    /// The keys so far, and those that have a point inside a job.
     seen: BTreeSet<Key>,
+    seen_in_job: BTreeSet<Key>,
     /// The reads of the start-up. They are points unless they lead up to the work.
     reads: Vec<Point<'a>>,
 }
 
 impl<'a> Points<'a> {
-    fn add(&mut self, point: Point<'a>) {
-        if self.seen.insert(point.key.clone()) {
+    /// A step that first occurs outside the jobs, as in periodic maintenance, gets a second point in one.
+    fn add(&mut self, point: Point<'a>, is_in_job: bool) {
+        let is_new_in_job = is_in_job && self.seen_in_job.insert(point.key.clone());
+        if self.seen.insert(point.key.clone()) || is_new_in_job {
             self.all.push(point);
         }
     }

@@ -3,11 +3,14 @@
 //! The run without faults shows when the rival comes. Of all occurrences of a step, the one that must
 //! wait least is chosen, so the delay is as ordinary as the workload allows.
 
+mod attempts;
+mod each_rival;
 mod lock_order;
+
+pub(super) use attempts::{repetitions, retries};
 
 use super::faults::Target;
 use super::points::{Phase, Trace};
-use super::survey::Survey;
 use crate::application_test::description::application::Application;
 use crate::application_test::description::ticks::ticks;
 use crate::application_test::observation::{Effect, Operation, Party, Step};
@@ -31,9 +34,6 @@ const MAX_EXTRA: Duration = Duration::from_secs(2);
 /// How many occurrences of a step, and how many later uses of each resource, are compared.
 const MAX_OCCURRENCES: usize = 128;
 const MAX_USES: usize = 48;
-
-/// At how many occurrences of its step a request waits as long as it may, after it has missed its rival.
-const LONG_WAITS: usize = 3;
 
 /// How a rival is related to a request. The first is the most promising.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -160,10 +160,14 @@ impl<'a> Finder<'a> {
         }
     }
 
-    /// The later operations that compete with a change, in order.
-    fn rivals(&self, held: usize) -> Vec<(usize, Rivalry)> {
+    /// The later operations that compete with what a change relies on, in order.
+    fn rivals(
+        &self,
+        held: usize,
+        context: impl IntoIterator<Item = usize>,
+    ) -> Vec<(usize, Rivalry)> {
         let (operations, mut all) = (self.trace.operations, Vec::new());
-        for own in self.context(held) {
+        for own in context {
             let ours = &operations[own];
             for resource in ours
                 .accesses()
@@ -202,7 +206,7 @@ impl<'a> Finder<'a> {
     /// sees the old data, and for a writer and then a reader, who sees the two in the wrong order. The last
     /// wait is for a deadlock.
     fn waits(&self, held: usize) -> Waits {
-        let (operations, rivals) = (self.trace.operations, self.rivals(held));
+        let (operations, rivals) = (self.trace.operations, self.rivals(held, self.context(held)));
         let wait = |index: usize| operations[index].end().since(operations[held].at);
         let best = rivals
             .iter()
@@ -229,8 +233,19 @@ impl<'a> Finder<'a> {
     }
 }
 
-/// The positions of the requests after a time that are worth holding back, by their step.
-fn candidates<'a>(finder: &Finder<'a>, after: Time) -> BTreeMap<&'a Step, Vec<usize>> {
+/// The positions of the requests that are worth holding back, by their step.
+type Candidates<'a> = BTreeMap<&'a Step, Vec<usize>>;
+
+fn is_work(phase: Phase) -> bool {
+    phase == Phase::Work
+}
+
+/// The candidates after a time, in some phases.
+fn candidates<'a>(
+    finder: &Finder<'a>,
+    after: Time,
+    is_wanted: fn(Phase) -> bool,
+) -> Candidates<'a> {
     let (trace, mut occurrences) = (finder.trace, BTreeMap::<_, Vec<_>>::new());
     let phases = trace.phases();
     let mut begun = BTreeSet::new();
@@ -250,7 +265,7 @@ fn candidates<'a>(finder: &Finder<'a>, after: Time) -> BTreeMap<&'a Step, Vec<us
             && it.at > after
             && it.asked.is_some()
             && !it.route.is_reliable
-            && phases[step] == Phase::Work
+            && is_wanted(phases[step])
         {
             occurrences.entry(step).or_default().push(index);
         }
@@ -258,10 +273,10 @@ fn candidates<'a>(finder: &Finder<'a>, after: Time) -> BTreeMap<&'a Step, Vec<us
     occurrences
 }
 
-/// The races at each step of the work after a time.
-pub(super) fn find(trace: &Trace<'_>, after: Time) -> Vec<Race> {
-    let (finder, mut races) = (Finder::new(trace), Vec::new());
-    for all in candidates(&finder, after).values() {
+/// The races of each step with its nearest rivals.
+fn nearest(finder: &Finder<'_>, candidates: &Candidates<'_>) -> Vec<Race> {
+    let mut races = Vec::new();
+    for all in candidates.values() {
         let waits = Vec::from_iter(
             all.iter().take(MAX_OCCURRENCES).map(|held| (*held, finder.waits(*held))),
         );
@@ -274,9 +289,32 @@ pub(super) fn find(trace: &Trace<'_>, after: Time) -> Vec<Race> {
                 .map(|((_, wait), held)| Race { held, wait: wait + MARGIN }),
         );
     }
-    races.sort_by_key(|it| (trace.operations[it.held].commits.is_empty(), it.held));
+    races.sort_by_key(|it| (finder.trace.operations[it.held].commits.is_empty(), it.held));
     races.dedup();
     races
+}
+
+/// The races of a run, from the most promising to the least.
+pub(super) struct Races<T> {
+    /// Those of the work with its nearest rivals, and with each further rival step.
+    pub(super) nearest: Vec<T>,
+    pub(super) further: Vec<T>,
+    /// Those of the steps that seem not to be work.
+    pub(super) others: Vec<T>,
+}
+
+/// The races after a time in which the request or its rival has a step that `is_new` selects.
+pub(super) fn find(trace: &Trace<'_>, after: Time, is_new: &dyn Fn(&Step) -> bool) -> Races<Race> {
+    let finder = Finder::new(trace);
+    let of_new_steps = |mut all: Candidates<'_>| {
+        all.retain(|step, _| is_new(step));
+        nearest(&finder, &all)
+    };
+    let work = candidates(&finder, after, is_work);
+    let nearest = of_new_steps(work.clone());
+    let further =
+        each_rival::find(&finder, &work, &nearest, |own, rival| is_new(own) || is_new(rival));
+    Races { nearest, further, others: of_new_steps(candidates(&finder, after, |it| !is_work(it))) }
 }
 
 /// Half of what is left of the last lease that a request's worker has taken. The job needs the other half.
@@ -293,15 +331,17 @@ pub(super) fn longest_wait(operations: &[Operation], held: usize) -> Duration {
 }
 
 impl Race {
+    /// How long the request is held back, unless a lease or a limit ends earlier.
+    fn delay(self) -> Duration {
+        self.wait + self.wait.min(MAX_EXTRA)
+    }
+
     /// The delay that brings it about. One that may let a lease expire is left to the pauses.
     fn fault(self, application: &Application, finder: &Finder<'_>) -> Option<Fault> {
         let trace = finder.trace;
         let target =
             Target::new(trace.operations[self.held].asked.as_ref()?, &trace.steps[self.held]);
-        let size = ticks(
-            (self.wait + self.wait.min(MAX_EXTRA))
-                .min(longest_wait(trace.operations, self.held) + MARGIN),
-        );
+        let size = ticks(self.delay().min(longest_wait(trace.operations, self.held) + MARGIN));
         let fault = target
             .fault(application, Action::Delay(size))
             .filter(|it| it.action.size() >= ticks(self.wait))?;
@@ -313,75 +353,16 @@ impl Race {
     }
 }
 
-pub(super) fn faults(application: &Application, trace: &Trace<'_>, after: Time) -> Vec<Fault> {
+/// The delays that bring about the races that [`find`] returns.
+pub(super) fn faults(
+    application: &Application,
+    trace: &Trace<'_>,
+    after: Time,
+    is_new: &dyn Fn(&Step) -> bool,
+) -> Races<Fault> {
     let finder = Finder::new(trace);
-    find(trace, after).into_iter().filter_map(|it| it.fault(application, &finder)).collect()
-}
-
-/// A race at each occurrence of the step of a fault in the survey, with the rival that `choose` selects.
-fn at_occurrences(
-    application: &Application,
-    survey: &Survey,
-    fault: &Fault,
-    choose: impl Fn(Waits) -> Option<(Rivalry, Duration)>,
-) -> Vec<(Rivalry, Fault)> {
-    let trace = survey.trace(&survey.history);
-    let finder = Finder::new(&trace);
-    let is_met =
-        |it: &usize| trace.operations[*it].asked.as_ref().is_some_and(|it| fault.meets(it));
-    let alike =
-        candidates(&finder, survey.history.start).into_values().find(|all| all.iter().any(is_met));
-    let race = |held| {
-        let (rivalry, wait) = choose(finder.waits(held))?;
-        Some((rivalry, Race { held, wait: wait + MARGIN }.fault(application, &finder)?))
-    };
-    alike.into_iter().flatten().take(MAX_OCCURRENCES).filter_map(race).collect()
-}
-
-/// The nearest race at each occurrence of the step of a fault.
-pub(super) fn repetitions(application: &Application, survey: &Survey, fault: &Fault) -> Vec<Fault> {
-    let nearest = |all: Waits| all.into_iter().flatten().min_by_key(|it| it.1);
-    at_occurrences(application, survey, fault, nearest).into_iter().map(|it| it.1).collect()
-}
-
-/// Further attempts at a race whose run has missed the rival. Holding a request back can change what a client
-/// asks next. The request then waits as long as it may, and that run shows when a rival really comes.
-pub(super) fn retries(
-    application: &Application,
-    survey: &Survey,
-    run: &[Operation],
-    fault: &Fault,
-) -> Option<Vec<Fault>> {
-    // In the run, the request may never arrive.
-    let trace = &survey.trace(&survey.history);
-    let operations = trace.operations;
-    let held =
-        operations.iter().position(|it| it.asked.as_ref().is_some_and(|it| fault.meets(it)))?;
-    let context = Vec::from_iter(
-        Finder::new(trace).context(held).into_iter().skip(1).map(|it| &operations[it]),
-    );
-    // A request that holds locks or a lease would keep its rivals out.
-    if context.iter().any(|it| it.is_visible() || it.request.is_claim)
-        || longest_wait(operations, held) < MAX_WAIT
-    {
-        return None;
-    }
-    let own = &operations[held];
-    let is_twin =
-        |it: &&Operation| it.at > own.at && context.iter().any(|read| it.repeats_read(read));
-    // If only its own connection repeats the read, a longer wait would only provoke a timeout.
-    operations.iter().filter(is_twin).find(|it| it.route.connection != own.route.connection)?;
-    let wait = ticks(run.iter().find(is_twin)?.end().since(own.at) + MARGIN);
-    let longest = ticks(MAX_WAIT).min(fault.limit(application)?);
-    let resized = |fault: &Fault, size| Fault { action: Action::Delay(size), ..fault.clone() };
-    match fault.action.size() {
-        size if size == longest => (wait < size).then(|| vec![resized(fault, wait)]),
-        size if size < wait => {
-            let mut best = at_occurrences(application, survey, fault, |all| all[0]);
-            best.retain(|it| it.0 < Rivalry::Conflict);
-            best.sort_by_key(|it| (it.0, it.1.action.size()));
-            Some(best.iter().take(LONG_WAITS).map(|it| resized(&it.1, longest)).collect())
-        }
-        _ => None,
-    }
+    let Races { nearest, further, others } = find(trace, after, is_new);
+    let delays =
+        |all: Vec<Race>| all.into_iter().filter_map(|it| it.fault(application, &finder)).collect();
+    Races { nearest: delays(nearest), further: delays(further), others: delays(others) }
 }

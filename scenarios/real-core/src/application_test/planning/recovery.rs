@@ -7,9 +7,10 @@ use super::faults::Target;
 use super::points::{Key, Trace, one_per_transaction};
 use super::races;
 use super::survey::Survey;
+use super::takeover;
 use crate::application_test::description::application::Application;
 use crate::application_test::description::ticks::{SECOND, Ticks, duration};
-use crate::application_test::observation::{Anomaly, Step};
+use crate::application_test::observation::{Anomaly, Effect, Step};
 use crate::application_test::running::{Case, Fault, History, MAX_FAULTS, QUICK_RESTART, Run};
 use crate::campaign::fault::{Action, Server};
 use locklab_protocols::time::Time;
@@ -28,6 +29,10 @@ const HANG: Ticks = 3 * SECOND;
 pub(crate) struct Recovery {
     /// The points that some run has reached.
     known: BTreeSet<Key>,
+    /// The steps of the runs without faults.
+    usual: BTreeSet<Step>,
+    /// The other steps that have been given races, each with whether a standard case has shown it.
+    raced: BTreeMap<Step, bool>,
     /// The requests that a worker and all its copies keep sending without faults, each with its longest interval.
     regular: BTreeMap<(usize, Step), Duration>,
     /// The faults that a copy has been given: their number in their case, their kind, whether they wait
@@ -48,6 +53,8 @@ pub(crate) struct Sequels {
     pub(crate) races: Vec<Case>,
     /// Those at new points.
     pub(crate) at_points: Vec<Case>,
+    /// The same pause, which ends just after another worker has taken over.
+    pub(crate) takeover: Option<Case>,
 }
 
 fn request_times(trace: &Trace<'_>) -> BTreeMap<(usize, Step), Vec<Time>> {
@@ -71,6 +78,18 @@ fn precedes_checks(history: &History, time: Time) -> bool {
     history.checked_from.is_none_or(|from| time < from)
 }
 
+fn is_allowed(application: &Application, case: &Case) -> bool {
+    case.faults.len() <= MAX_FAULTS && case.is_tolerated(application)
+}
+
+/// The case of a run with one more fault. That must find its message again if checks have shifted it.
+fn with_fault(application: &Application, Run { case, history, .. }: &Run, fault: Fault) -> Case {
+    let follows_check = case.faults.is_empty()
+        || application.file.progress.is_some() && fault.start() > history.healed;
+    let faults = case.faults.iter().cloned().chain([fault]).collect();
+    Case { aims_from: follows_check.then_some(case.faults.len()), ..case.with_faults(faults) }
+}
+
 impl Recovery {
     pub(crate) fn new(application: &Application, survey: &Survey) -> Self {
         let regular =
@@ -90,6 +109,8 @@ impl Recovery {
             .collect();
         Self {
             known,
+            usual: survey.histories().flat_map(|it| survey.trace(it).steps).collect(),
+            raced: BTreeMap::new(),
             regular,
             passed_on: BTreeSet::new(),
             retried: BTreeSet::new(),
@@ -109,20 +130,17 @@ impl Recovery {
         let trace = survey.trace(&run.history);
         let extended =
             |more: Vec<Fault>| run.case.with_faults([run.case.faults.clone(), more].concat());
-        let needs_aim = application.file.progress.is_some();
-        let aimed = |fault: Fault| Case {
-            needs_aim: needs_aim && fault.start() > run.history.healed,
-            ..extended(vec![fault])
-        };
+        let aimed = |fault: Fault| with_fault(application, run, fault);
         let mut essential =
             Vec::from_iter(reconnections(application, run, &trace).into_iter().map(extended));
         essential.extend(self.for_rescuer(application, run, &trace).map(|it| extended(vec![it])));
         if let Some(Anomaly::TwoHolders(_, second)) = anomalies.first()
             && !std::mem::replace(&mut self.has_raced_holders, true)
         {
-            let races =
-                races::faults(application, &trace, trace.operations[*second].end().max(last.end()));
-            essential.extend(races.into_iter().map(|it| Case { needs_aim: true, ..aimed(it) }));
+            let after = trace.operations[*second].end().max(last.end());
+            let races = races::faults(application, &trace, after, &|_| true).nearest;
+            let aims_from = Some(run.case.faults.len());
+            essential.extend(races.into_iter().map(|it| Case { aims_from, ..aimed(it) }));
         }
         let mut races = Vec::new();
         // Later work may have overwritten the damage. That is luck, which another occurrence may not have.
@@ -155,12 +173,55 @@ impl Recovery {
         let retries =
             retries.into_iter().flatten().filter(|it| self.retried.insert((it.sent_ns, it.action)));
         races.extend(retries.map(|it| run.case.with_faults(vec![it])));
-        let mut sequels =
-            Sequels { essential, races, at_points: crashes.chain(resets).map(aimed).collect() };
+        let takeover = match &run.case.faults[..] {
+            [pause @ Fault { action: Action::Pause(size), after_clock_reads: 0, .. }]
+                if *size >= survey.sizes[0].min(pause.limit(application).unwrap_or_default()) =>
+            {
+                takeover::shortened(survey, &self.usual, &trace, pause)
+            }
+            _ => None,
+        };
+        let mut sequels = Sequels {
+            essential,
+            races,
+            at_points: crashes.chain(resets).map(aimed).collect(),
+            takeover: takeover.map(|it| run.case.with_faults(vec![it])),
+        };
         for cases in [&mut sequels.essential, &mut sequels.at_points] {
-            cases.retain(|it| it.faults.len() <= MAX_FAULTS && it.is_tolerated(application));
+            cases.retain(|it| is_allowed(application, it));
         }
         sequels
+    }
+
+    /// The races of the steps that a run is the first to show, such as those of an error path. A case that
+    /// is not standard must not keep a standard one from having them.
+    pub(crate) fn races_at_new_steps(
+        &mut self,
+        application: &Application,
+        survey: &Survey,
+        run: &Run,
+        is_standard: bool,
+    ) -> Vec<Case> {
+        let after = run.case.faults.last().map_or(run.history.start, |it| Time(it.sent_ns + 2));
+        let trace = survey.trace(&run.history);
+        let in_time = trace.iter().filter(|(it, _)| {
+            it.effect != Effect::Chatter && it.at > after && precedes_checks(&run.history, it.end())
+        });
+        let new = BTreeSet::from_iter(in_time.map(|it| it.1).filter(|step| {
+            !self.usual.contains(*step)
+                && self.raced.get(*step).is_none_or(|was| is_standard && !was)
+        }));
+        if new.is_empty() || run.case.faults.len() >= MAX_FAULTS {
+            return Vec::new();
+        }
+        self.raced.extend(new.iter().map(|it| ((*it).clone(), is_standard)));
+        let races = races::faults(application, &trace, after, &|it| new.contains(it));
+        let faults = races.nearest.into_iter().chain(races.further).chain(races.others);
+        let faults = faults.filter(|it| precedes_checks(&run.history, it.start()));
+        faults
+            .map(|it| with_fault(application, run, it))
+            .filter(|it| is_allowed(application, it))
+            .collect()
     }
 
     /// If a worker runs on but has stopped a regular request, a copy hides that from the checks. That copy

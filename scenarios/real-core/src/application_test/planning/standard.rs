@@ -4,7 +4,7 @@ use super::faults::{Place, all_faults, is_distinct, place};
 use super::points::{Phase, Point, Trace, one_per_transaction, repeats_crash, transaction_ends};
 use super::survey::Survey;
 use super::tier::{Planned, Tier};
-use super::{long, races, waits};
+use super::{all_copies, long, order, races, waits};
 use crate::application_test::description::application::Application;
 use crate::application_test::observation::{Effect, Party};
 use crate::application_test::running::{Case, Fault, QUICK_RESTART, Site};
@@ -16,6 +16,9 @@ use std::time::Duration;
 /// The standard cases of the start-up may take this many of the engine's steps, but are never fewer than this.
 const START_UP_STEPS: u64 = 600_000;
 const MIN_START_UP_CASES: usize = 12;
+
+/// The standard races with further rivals are at most this many, or one for every second step of the work.
+const MIN_FURTHER_RACES: usize = 5;
 
 pub(crate) struct Standard {
     pub(crate) cases: Vec<Planned>,
@@ -67,13 +70,10 @@ impl Standard {
         };
         let (base, pause) = (&survey.base, Action::Pause(survey.sizes[0]));
         planner.crashes(&work, &trace);
-        planner.add(
-            Tier::Races,
-            &Case { checks_early: true, ..base.clone() },
-            races::faults(application, &trace, survey.history.start),
-        );
+        planner.races(&trace, work.len());
         planner.at_steps(Tier::Resets, base, &work, Action::Reset);
         planner.at_steps(Tier::Pauses, base, &work, pause);
+        planner.add(Tier::LateStarts, base, waits::late_starts(application, survey));
         planner.others(&work, &points);
         let sites = planner
             .cases
@@ -84,6 +84,7 @@ impl Standard {
         kinds.dedup();
         let mut early =
             Vec::from_iter(transaction_ends(&start_up).into_iter().map(|it| (base, it.clone())));
+        planner.boot();
         if let Some((case, history)) = &survey.start_up {
             let mut cold = survey.trace(history).points(history.start);
             cold.retain(|own| points.iter().all(|it| it.key.step != own.key.step));
@@ -93,7 +94,7 @@ impl Standard {
             );
             planner.add(Tier::StartUp, case, waits::late_boots(application, survey, history));
         }
-        planner.start_up(&early);
+        let deferral = Some(planner.start_up(&early)).filter(|it| *it > 0);
         for action in [Action::Crash, Action::Reset, pause] {
             planner.at_steps(Tier::Heartbeats, base, &transaction_ends(&heartbeats), action);
         }
@@ -101,8 +102,7 @@ impl Standard {
         let (beyond_leases, omission) = long::beyond_leases(application, survey, &work);
         planner.cases.extend(beyond_leases.into_iter().map(|case| Tier::Long.plan(case)));
         planner.other_kinds();
-        planner.cases.sort_by_key(|it| it.tier);
-        let deferral = Some(planner.deferred.len()).filter(|it| *it > 0);
+        order::sort(&mut planner.cases);
         let deferral = deferral.map(|count| {
             format!(
                 "The start-up is long, so {count} of its faults are not among the standard cases."
@@ -167,10 +167,42 @@ impl Planner<'_> {
         }
     }
 
+    fn races(&mut self, trace: &Trace<'_>, steps: usize) {
+        let mut races =
+            races::faults(self.application, trace, self.survey.history.start, &|_| true);
+        let later =
+            races.further.split_off(races.further.len().min(MIN_FURTHER_RACES.max(steps / 2)));
+        let base = &self.survey.base;
+        self.add(Tier::Races, &Case { checks_early: true, ..base.clone() }, races.nearest);
+        self.add(Tier::Races, base, races.further);
+        self.deferred
+            .extend(later.into_iter().chain(races.others).map(|it| base.with_faults(vec![it])));
+    }
+
+    /// Adds the faults that hit all workers while they boot.
+    fn boot(&mut self) {
+        let Self { application, survey, .. } = *self;
+        let (base, history) =
+            survey.start_up.as_ref().map_or((&survey.base, &survey.history), |it| (&it.0, &it.1));
+        let trace = survey.trace(history);
+        let mut resets = all_copies::resets(application, base, &trace, history.start);
+        if application.file.warm_up.is_none() {
+            self.add(
+                Tier::StartUp,
+                base,
+                all_copies::boot_outages(application, &trace, history.start),
+            );
+            let first = resets.drain(..resets.len().min(1));
+            self.cases.extend(first.map(|it| Tier::StartUp.plan(it)));
+        }
+        self.deferred = order::in_turn(std::mem::take(&mut self.deferred), resets);
+    }
+
     /// Adds a reset for each transaction, and a crash for each that changes something. If they are too many,
     /// the first of each verb on each table are kept, and changes of the schema come last. If they are few,
     /// the changes of data get a pause too, because they may be the start of a job that runs only once.
-    fn start_up(&mut self, points: &[(&Case, Point<'_>)]) {
+    /// Returns the number of cases that it has deferred.
+    fn start_up(&mut self, points: &[(&Case, Point<'_>)]) -> usize {
         let (mut ranked, mut counts) = (Vec::new(), BTreeMap::<_, usize>::new());
         for action in [Action::Crash, Action::Reset] {
             for (base, point) in
@@ -205,9 +237,11 @@ impl Planner<'_> {
         for (base, point) in changes.rev().take(MIN_START_UP_CASES.saturating_sub(order.len())) {
             self.at_step(Tier::StartUp, base, point, Action::Pause(self.survey.sizes[0]));
         }
-        self.deferred = later.iter().map(|it| ranked[*it].1.case.clone()).collect();
+        let deferred = later.iter().map(|it| ranked[*it].1.case.clone()).collect();
+        self.deferred = super::in_turn(deferred, std::mem::take(&mut self.deferred));
         let kept = ranked.into_iter().enumerate().filter(|it| order.contains(&it.0));
         self.cases.splice(first..first, kept.map(|it| it.1.1));
+        later.len()
     }
 
     fn others(&mut self, work: &[&Point<'_>], all: &[Point<'_>]) {
@@ -224,7 +258,6 @@ impl Planner<'_> {
             base,
             waits::blocked(survey).filter_map(|it| it.fault(application, restart)),
         );
-        self.add(Tier::Others, base, waits::late_starts(application, survey));
         let changes = Vec::from_iter(work.iter().copied().filter(|it| it.operation.is_visible()));
         self.at_steps(Tier::Others, base, work, Action::Stop);
         // The other end of a step is slow or fails, or a failover loses its change.

@@ -67,12 +67,12 @@ pub(super) fn changes(history: &History) -> impl DoubleEndedIterator<Item = &Ope
         .filter(|it| it.effect == Effect::Change && it.conclusion().is_some())
 }
 
-/// The labels of the changes that have kept their pace until the end.
+/// The labels of the successful changes that have kept their pace until the end.
 fn recurring(history: &History) -> Vec<String> {
     let mut times: BTreeMap<&String, Vec<Time>> = BTreeMap::new();
-    changes(history)
-        .filter_map(Operation::conclusion)
-        .for_each(|it| times.entry(&it.label).or_default().push(it.sent));
+    let successes =
+        history.operations().iter().filter_map(|it| Some((it.success_label()?, it.end())));
+    successes.for_each(|(label, at)| times.entry(label).or_default().push(at));
     times.retain(|_, times| {
         times.sort();
         history.has_work_left

@@ -40,16 +40,19 @@ fn shop(variant: Variant) -> (Script, Focus) {
         script.redis(&format!("EXISTS {prefix}seen:{job}"), ":0");
         for key in variant.keys.unwrap_or(["started", "owner", "done"]) {
             script.redis(&format!("SET {prefix}{key}:{job} 1"), "+OK");
-            if has_heartbeat {
-                script.sql(&format!("UPDATE workers SET seen = {job}"), "UPDATE 1");
-            }
         }
         match prepares {
             true => script.execute("add", &job.to_string(), "INSERT 0 1"),
             false => script.sql(&format!("INSERT INTO {table} VALUES ({job})"), "INSERT 0 1"),
         };
         script.post(&format!("/charge/{job}"), "{}");
-        script.sleep(1000);
+        for pause in [400 * job, 3000 - 400 * job] {
+            script.sleep(pause);
+            if has_heartbeat {
+                script.sql(&format!("UPDATE workers SET seen = {job}"), "UPDATE 1");
+            }
+        }
+        script.sleep(400 * job);
     }
     let mut check = Script::default();
     check.sql(&format!("SELECT id FROM {table}"), "SELECT 0");
@@ -97,6 +100,64 @@ fn heartbeats_and_the_start_up_have_points_of_their_own() {
     };
     assert_eq!(verbs(Phase::Heartbeat), ["UPDATE"]);
     assert_eq!(verbs(Phase::StartUp), ["SELECT", "COMMIT", "SELECT", "COMMIT"]);
+}
+
+#[test]
+fn a_step_of_a_job_is_work_although_a_periodic_job_takes_it_first() {
+    for pause in [0, 2000] {
+        let mut script = Script::default();
+        for job in 0..6 {
+            script.sql("SELECT fetch_job()", "SELECT 1=1");
+            if job % 2 == 1 {
+                script.sleep(500);
+                script.sql(&format!("INSERT INTO booked VALUES ({job})"), "INSERT 0 1");
+            }
+            script.sleep(pause);
+            script.sql(&format!("SELECT finish_job({job})"), "SELECT 1=1");
+            script.sleep(5000);
+        }
+        let mut check = Script::default();
+        check.sql("SELECT id FROM booked", "SELECT 0");
+        let focus = check.focus();
+        let trace =
+            Trace::new(script.operations(), &Vocabulary::learn(script.operations()), &focus);
+        let work = trace.points(Time::ZERO).into_iter().filter(|it| it.phase == Phase::Work);
+        let texts = Vec::from_iter(work.map(|it| &*it.operation.texts[0]));
+        assert!(
+            texts.ends_with(&[
+                "SELECT fetch_job()",
+                "INSERT INTO booked VALUES (1)",
+                "SELECT finish_job(1)"
+            ]),
+            "{texts:?}"
+        );
+    }
+}
+
+#[test]
+fn a_periodic_rival_of_an_earlier_write_of_the_job_gets_a_race() {
+    let further = |swept: &str| {
+        let mut script = Script::default();
+        for job in 1..=3 {
+            script.worker = job % 2;
+            script.redis("RPOPLPUSH queued active", &format!("$1\r\n{job}"));
+            script.redis(&format!("SET started:{job} 1"), "+OK");
+            script.sleep(80);
+            script.worker = 2;
+            if job == 2 {
+                script.redis(&format!("LRANGE {swept} 0 -1"), "*0");
+            }
+            script.sleep(3000);
+        }
+        let focus = Focus::default();
+        let trace =
+            Trace::new(script.operations(), &Vocabulary::learn(script.operations()), &focus);
+        let races = races::find(&trace, Time::ZERO, &|_| true).further;
+        races.iter().any(|it| {
+            script.operations()[it.held].texts[0] == "SET started:2 1" && it.wait.as_millis() < 100
+        })
+    };
+    assert_eq!(["active", "archive"].map(further), [true, false]);
 }
 
 #[test]
@@ -175,7 +236,8 @@ fn one_crash_stands_for_the_steps_of_an_uncommitted_transaction() {
 fn held(script: &Script) -> Vec<(&str, u128)> {
     let focus = Focus::default();
     let trace = Trace::new(script.operations(), &Vocabulary::learn(script.operations()), &focus);
-    races::find(&trace, Time::ZERO)
+    races::find(&trace, Time::ZERO, &|_| true)
+        .nearest
         .iter()
         .map(|it| (&*script.operations()[it.held].texts[0], it.wait.as_millis()))
         .collect()

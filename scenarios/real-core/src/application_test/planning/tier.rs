@@ -1,4 +1,4 @@
-//! The groups of standard cases, in the order in which they are run.
+//! The groups of standard cases, which [take turns](super::order).
 
 use crate::application_test::running::Case;
 
@@ -8,7 +8,8 @@ pub(crate) enum Tier {
     Races,
     Resets,
     Pauses,
-    /// Crashes that leave the same data as another, stops, faults of servers and endpoints, late starts, and one fault of each further kind.
+    LateStarts,
+    /// Crashes that leave the same data as another, stops, faults of servers and endpoints, and one fault of each further kind.
     Others,
     StartUp,
     Heartbeats,
@@ -25,6 +26,7 @@ impl Tier {
             Self::Races => "races",
             Self::Resets => "resets",
             Self::Pauses => "pauses",
+            Self::LateStarts => "late starts",
             Self::Others => "other faults",
             Self::StartUp => "start-up",
             Self::Heartbeats => "heartbeats",

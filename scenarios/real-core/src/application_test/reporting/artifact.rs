@@ -70,12 +70,9 @@ impl ApplicationArtifact {
     }
 
     pub(crate) fn with_logs(self, application: &Application, run: &Run) -> Self {
-        let workers =
-            application.workers.iter().zip(&run.history.workers).filter(|it| !it.1.log.is_empty());
-        let logs = workers.map(|((name, _), it)| {
-            (name.clone(), mask(&String::from_utf8_lossy(&it.log)).into_owned())
-        });
-        Self { logs: logs.collect(), ..self }
+        let workers = application.workers.iter().zip(&run.history.workers);
+        let logs = workers.map(|((name, _), it)| (name.clone(), mask(&it.log.text()).into_owned()));
+        Self { logs: logs.filter(|it| !it.1.is_empty()).collect(), ..self }
     }
 
     /// Every message, line of output and event of the run. It is empty after [`load`](Self::load).

@@ -168,7 +168,7 @@ impl ApplicationScenario {
         let invalid = |why| failure("run the scenario", why);
         let (asked, mut runner) =
             (self.case(application).map_err(invalid)?, Runner::new(application));
-        let case = runner.aim(asked.clone(), 0)?;
+        let case = runner.aim(asked.clone(), 0, None)?;
         let is_found = |it: &&Fault| {
             case.faults.iter().any(|new| (&new.message, new.worker) == (&it.message, it.worker))
         };

@@ -54,6 +54,7 @@ pub(crate) fn outline(application: &Application, run: &Run, name: &str) -> TestF
     let sentences = [format!("{reason}, {}", case.describe())].into_iter();
     let sentences =
         sentences.chain(invariant.and_then(|it| it.test.details())).chain(erased.clone());
+    let sentences = sentences.chain(run.history.retries.get(name).map(ToString::to_string));
     let summary =
         TestFinding::invariant_summary(name, &mask(&Vec::from_iter(sentences).join(". ")));
     let faults = case.faults.iter().map(|it| it.action);

@@ -56,21 +56,25 @@ pub(crate) struct Case {
     /// How many more times a failing invariant is tried in that time, because it sees work in progress.
     #[serde(default)]
     pub(crate) extra_attempts: u32,
-    /// The labels of the changes that go on for as long as a run without faults does.
+    /// The labels of the successful changes that go on for as long as a run without faults does.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) recurring: Vec<String>,
     /// Whether the invariants also run just after the faults, to see damage that later work overwrites.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) checks_early: bool,
+    /// Whether an invariant that cannot heal is spared its retries, and the invariants are checked again
+    /// after one has held late. It is false in the cases of older releases, whose runs must not change.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) checks_by_kind: bool,
     /// How many copies answer each `url` invariant without faults, if that is more than one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) answering: BTreeMap<String, usize>,
     /// Whether it stands for the search for rare jobs, and not for a run.
     #[serde(skip)]
     pub(crate) looks_ahead: bool,
-    /// Whether its last fault comes from a run in which a check had shifted the messages, and must find its own.
+    /// The faults from this position on come from a run with other timing, and must find their own messages.
     #[serde(skip)]
-    pub(crate) needs_aim: bool,
+    pub(crate) aims_from: Option<usize>,
     /// In order of time.
     pub(crate) faults: Vec<Fault>,
 }
@@ -233,7 +237,7 @@ impl workload::Case for Case {
 impl Case {
     /// The case of a survey, from which the others are derived.
     pub(crate) fn first(seed: u64) -> Self {
-        Self { seed, takes_shortcuts: true, ..Self::default() }
+        Self { seed, takes_shortcuts: true, checks_by_kind: true, ..Self::default() }
     }
 
     /// A stored case may be older than the masking of a secret in its messages.

@@ -1,9 +1,11 @@
 //! Runs one case: supervises the workers, injects the faults, and records what happens.
 
 mod checks;
+mod continuation;
 mod faults;
 mod idle;
 mod invariants;
+mod output;
 mod recovery;
 mod shutdown;
 mod starts;
@@ -13,6 +15,7 @@ mod watch;
 mod workers;
 
 pub(crate) use checks::Mode;
+pub(super) use continuation::Continuation;
 pub(crate) use workers::Worker;
 
 use super::case::{Case, Fault};
@@ -72,6 +75,7 @@ pub(crate) struct Driver<'a> {
     has_unchecked_write: bool,
     /// The engine's steps until the first fault.
     steps_before_faults: u64,
+    lines: output::Lines,
 }
 
 impl<'a> Driver<'a> {
@@ -94,6 +98,7 @@ impl<'a> Driver<'a> {
             last_check: Time::ZERO,
             has_unchecked_write: false,
             steps_before_faults: 0,
+            lines: output::Lines::default(),
         }
     }
 
@@ -130,6 +135,7 @@ impl<'a> Driver<'a> {
         }
         (0..count).for_each(|worker| self.machines.control().lift_rules(worker as u64));
         self.advance(Time::ZERO + file.warm_up.unwrap_or(warm_up))?;
+        self.record_backlog();
         self.history.log.drain(..self.history.log.len().saturating_sub(WARM_UP_ENTRIES));
         self.history.recorder.keep_last(WARM_UP_ENTRIES);
         Ok(())
@@ -173,7 +179,7 @@ impl<'a> Driver<'a> {
                         outcome.stdout.extend(bytes)
                     }
                 }
-                _ => self.worker_output(process, &bytes),
+                _ => self.worker_output(process, &bytes)?,
             },
             Some(Activity::Exited(process, status)) => match &mut self.command {
                 Some((own, outcome)) if *own == process => outcome.status = Some(status),
@@ -190,23 +196,18 @@ impl<'a> Driver<'a> {
             Some(Activity::Notice(_)) | None => {}
         }
         self.note_leaders();
-        if self.history.log.len() > MAX_ENTRIES { Err(self.too_costly()) } else { Ok(()) }
+        let entries = self.history.log.len().saturating_sub(self.lines.recorded);
+        if entries > MAX_ENTRIES { Err(self.too_costly()) } else { Ok(()) }
     }
 
     /// The error for a full log, with the worker that has filled most of it.
     fn too_costly(&self) -> RealError {
-        let mut counts = BTreeMap::new();
-        for (_, entry) in &self.history.log {
-            let source = match entry {
-                Entry::Output(worker, _) => (*worker, "lines of output; reduce its logging"),
-                Entry::Message(it) => (it.route.worker, "messages; make it poll less often"),
-                Entry::Fault(..) | Entry::Event(..) => continue,
-            };
-            *counts.entry(source).or_insert(0_usize) += 1;
-        }
-        let mut why = format!("it exceeded {MAX_ENTRIES} messages and lines of output");
-        if let Some(((worker, what), _)) = counts.into_iter().max_by_key(|it| it.1) {
-            why += &format!(", mostly {}'s {what}", self.application.workers[worker].0);
+        let mut counts = BTreeMap::<_, usize>::new();
+        self.history.messages().for_each(|it| *counts.entry(it.route.worker).or_default() += 1);
+        let mut why = format!("it exceeded {MAX_ENTRIES} messages");
+        if let Some((worker, _)) = counts.into_iter().max_by_key(|it| it.1) {
+            let name = &self.application.workers[worker].0;
+            why += &format!(", mostly {name}'s; make it poll less often");
         }
         failure("continue the run", why)
     }

@@ -7,6 +7,7 @@ use crate::application_test::observation::{Focus, Message, Operation, Recorder};
 use crate::campaign::fault::Action;
 use locklab_protocols::time::Time;
 use std::collections::BTreeMap;
+use std::fmt;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,6 +20,30 @@ pub(crate) enum Entry {
     /// What happened to the node in a slot.
     Fault(usize, String),
     Event(usize, String),
+}
+
+/// How long a failing check has been retried.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Retries {
+    /// The time from the end of the faults to the last attempt.
+    pub(super) waited: Duration,
+    /// How far all clocks were then moved ahead, for one more attempt.
+    pub(super) jump: Duration,
+    /// Whether the last attempt has succeeded.
+    pub(super) has_held: bool,
+    /// Whether the run has been continued beyond its recovery time.
+    pub(super) is_final: bool,
+}
+
+impl fmt::Display for Retries {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "The check still failed after {} s", self.waited.as_secs())?;
+        match self.jump.as_secs() / 3600 {
+            _ if !self.is_final => write!(f, ", when the `recovery` time had ended"),
+            0 => Ok(()),
+            hours => write!(f, ", and after all clocks were moved {hours} h ahead"),
+        }
+    }
 }
 
 #[derive(Clone, Debug, Default)]
@@ -42,6 +67,10 @@ pub(crate) struct History {
     pub(crate) has_flickered: bool,
     /// The checks of data that have failed for a while, with the time from their first failure to their last.
     pub(crate) forgiven: BTreeMap<String, Duration>,
+    /// The violated checks that might have come to hold in a longer run.
+    pub(crate) retries: BTreeMap<String, Retries>,
+    /// The checks for which the case has been given a longer recovery time, with the time that each took.
+    pub(crate) slow_recoveries: BTreeMap<String, Duration>,
     /// How many copies have answered each `url` invariant, if a survey has asked them all.
     pub(crate) answering: BTreeMap<String, usize>,
     pub(crate) end: Time,

@@ -3,19 +3,16 @@
 use super::case::{Case, MAX_EXTRA_ATTEMPTS};
 use super::driver::{Driver, Mode};
 use super::history::History;
+use super::patience::Jump;
 use crate::RealError;
 use crate::application_test::checking::outcome::Verdict;
 use crate::application_test::description::application::Application;
 use crate::application_test::description::config::PROGRESS;
 use crate::virtual_time::machines::FrozenMachines;
 use crate::virtual_time::scripted::Conditions;
-use locklab_protocols::time::Time;
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
-
-/// How far beyond its old time a fault's message is looked for.
-const AIM_MARGIN: Duration = Duration::from_secs(10);
 
 #[derive(Clone)]
 pub(crate) struct Run {
@@ -32,6 +29,8 @@ pub(crate) struct Runner<'a> {
     snapshots: BTreeMap<Duration, Result<(FrozenMachines, History), String>>,
     /// A count of finished work at which a run without faults has also stayed.
     all_work: Option<f64>,
+    /// By the name of the check.
+    pub(super) jumps: BTreeMap<String, Jump>,
     /// What had happened in the last run when it ended with an error.
     pub(crate) unfinished: Option<Run>,
 }
@@ -39,7 +38,13 @@ pub(crate) struct Runner<'a> {
 impl<'a> Runner<'a> {
     /// The programs are started on first use.
     pub(crate) fn new(application: &'a Application) -> Self {
-        Self { application, snapshots: BTreeMap::new(), all_work: None, unfinished: None }
+        Self {
+            application,
+            snapshots: BTreeMap::new(),
+            all_work: None,
+            jumps: BTreeMap::new(),
+            unfinished: None,
+        }
     }
 
     fn load(&mut self, conditions: Conditions, case: &Case) -> Result<Driver<'a>, RealError> {
@@ -75,7 +80,7 @@ impl<'a> Runner<'a> {
         self.snapshots.remove(&case.warm_up());
     }
 
-    fn simulate(&mut self, case: &Case, mode: Mode<'_>) -> Result<History, RealError> {
+    pub(super) fn simulate(&mut self, case: &Case, mode: Mode<'_>) -> Result<History, RealError> {
         self.unfinished = None;
         self.prepare(case)?;
         let (application, clients) = (self.application, self.application.workers.len());
@@ -100,9 +105,8 @@ impl<'a> Runner<'a> {
 
     /// Runs a case with all its checks.
     pub(crate) fn run(&mut self, mut case: Case) -> Result<Run, RealError> {
-        if std::mem::take(&mut case.needs_aim) {
-            let last = case.faults.len().saturating_sub(1);
-            case = self.aim(case, last)?;
+        if let Some(first) = case.aims_from.take() {
+            case = self.aim(case, first, None)?;
         }
         self.run_in(case, Mode::Full).and_then(|run| self.recheck(run))
     }
@@ -136,7 +140,7 @@ impl<'a> Runner<'a> {
             || file
                 .invariants
                 .iter()
-                .all(|it| it.must_always_hold() || run.history.violation(&it.name).is_none())
+                .all(|it| !it.can_heal() || run.history.violation(&it.name).is_none())
         {
             return Ok(run);
         }
@@ -150,34 +154,5 @@ impl<'a> Runner<'a> {
             }
             false => Ok(run),
         }
-    }
-
-    /// Moves each fault from `first` on to the nearest message with its label, because the faults
-    /// before it or the programs have changed.
-    pub(crate) fn aim(&mut self, mut case: Case, first: usize) -> Result<Case, RealError> {
-        for index in first..case.faults.len() {
-            let (earlier, old) =
-                (case.with_faults(case.faults[..index].to_vec()), &case.faults[index]);
-            let after = earlier.faults.last().map_or(0, |fault| fault.sent_ns);
-            let survey = self.simulate(&earlier, Mode::Survey(Time(old.sent_ns) + AIM_MARGIN))?;
-            let candidates = survey.messages().filter(|it| {
-                it.sent.0 > after
-                    && it.is_request == old.is_request
-                    && it.route.peer == old.peer
-                    && !it.route.is_reliable
-            });
-            let nearest = candidates.min_by_key(|it| {
-                (
-                    it.label != old.message,
-                    it.route.worker != old.worker,
-                    it.sent.0.abs_diff(old.sent_ns),
-                )
-            });
-            if let Some(message) = nearest {
-                case.faults[index] = old.moved_to(message);
-            }
-        }
-        case.faults.sort_by_key(|fault| fault.sent_ns);
-        Ok(case)
     }
 }

@@ -31,6 +31,10 @@ impl Violation {
     fn step(&self) -> Option<&str> {
         self.site.as_ref().map(|it| &*it.step)
     }
+
+    fn position(&self) -> Option<(&'static str, usize)> {
+        self.site.as_ref()?.position.filter(|_| self.later_steps.is_empty())
+    }
 }
 
 impl Cause for Violation {
@@ -38,14 +42,17 @@ impl Cause for Violation {
 
     /// Only the faults that are injected at every step can show that two places are separate.
     fn explains(&self, other: &Self) -> bool {
-        let position = |it: &Self| it.site.as_ref()?.position.filter(|_| it.later_steps.is_empty());
         self.is_same_harm(other)
-            && match (position(self), position(other)) {
+            && match (self.position(), other.position()) {
                 (Some((kind, own)), Some(theirs)) => {
                     self.step() == other.step() || kind == theirs.0 && own.abs_diff(theirs.1) <= 1
                 }
                 _ => true,
             }
+    }
+
+    fn is_specific(&self) -> bool {
+        self.position().is_some()
     }
 
     fn is_same_harm(&self, other: &Self) -> bool {

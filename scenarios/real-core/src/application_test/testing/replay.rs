@@ -7,7 +7,7 @@ use crate::application_test::description::application::{Application, failure};
 use crate::application_test::planning::{Standard, Survey, enumerated};
 use crate::application_test::reporting::artifact::{ApplicationArtifact, ApplicationReplay, hash};
 use crate::application_test::reporting::story::{finding, story};
-use crate::application_test::running::{Fault, MAX_EXTRA_ATTEMPTS, Mode, Run, Runner};
+use crate::application_test::running::{Fault, MAX_EXTRA_ATTEMPTS, Mode, Run};
 use crate::campaign::ReplayLimits;
 use crate::campaign::replay::Outcome;
 use crate::campaign::shrink::shrink;
@@ -17,10 +17,6 @@ use std::sync::Arc;
 
 /// The number of similar cases that must pass before a finding counts as fixed.
 const NEARBY_RUNS: usize = 24;
-
-fn tester(application: &Application) -> Tester<'_> {
-    Tester { runner: Runner::new(application), knowledge: None }
-}
 
 impl ApplicationArtifact {
     /// Returns the first run in which the check fails or cannot run, or else one that passes. If
@@ -38,8 +34,9 @@ impl ApplicationArtifact {
             let verdict = run.history.verdicts.get(&self.check);
             matches!(verdict, Some((_, Verdict::Violated(_) | Verdict::Failed(_))))
         };
-        let case = self.case.clone().masked();
-        let run = runner.run_in(case.clone(), Mode::Full)?;
+        let run = runner.run_in(self.case.clone().masked(), Mode::Full)?;
+        let run = runner.outlast(run, &self.check)?;
+        let case = run.case.clone();
         if let Some((name, worker)) =
             run.history.broken_worker(application).filter(|_| case.faults.is_empty())
         {
@@ -57,18 +54,25 @@ impl ApplicationArtifact {
             it.action.resized(it.action.size().saturating_mul(2).min(limit).max(it.action.size()))
         };
         let faults = case.faults.iter().map(|it| Fault { action: longer(it), ..it.clone() });
-        let mut cases =
-            vec![runner.aim(case.clone(), 0)?, runner.aim(case.with_faults(faults.collect()), 0)?];
+        let mut cases = vec![
+            runner.aim(case.clone(), 0, None)?,
+            runner.aim(case.with_faults(faults.collect()), 0, None)?,
+        ];
         let is_alike = |new: &Fault| {
             case.faults
                 .iter()
                 .any(|old| (old.action.kind(), old.is_race) == (new.action.kind(), new.is_race))
         };
-        let Standard { cases: standard, deferred, .. } = Standard::plan(application, &survey);
+        let standard = Standard::plan(application, &survey);
         let others = enumerated(application, &survey, &standard);
-        let singles = standard.into_iter().map(|it| it.case).chain(deferred).chain(others);
+        let singles = standard.cases.into_iter().map(|it| it.case).chain(others);
         cases.extend(singles.filter(|case| case.faults.iter().all(is_alike)).take(NEARBY_RUNS));
-        cases.iter_mut().for_each(|case| case.extra_attempts = MAX_EXTRA_ATTEMPTS);
+        for other in &mut cases {
+            other.extra_attempts = MAX_EXTRA_ATTEMPTS;
+            if !run.history.slow_recoveries.is_empty() {
+                other.recovery_ms = case.recovery_ms;
+            }
+        }
         let mut first = None;
         let outcome = limits.search(tester, cases, |_, other, _| {
             first.get_or_insert_with(|| other.run.clone());
@@ -96,7 +100,9 @@ impl ApplicationArtifact {
         application: &Application,
         limits: &ReplayLimits<'_>,
     ) -> Result<ApplicationReplay, RealError> {
-        limits.enforce(application.timing(), || self.replay_on(&mut tester(application), limits))
+        limits.enforce(application.timing(), || {
+            self.replay_on(&mut Tester::new(application, None), limits)
+        })
     }
 
     fn replay_on(
@@ -140,7 +146,7 @@ impl ApplicationArtifact {
         application: &Application,
         max_runs: u64,
     ) -> Result<Option<(Self, TestFinding)>, RealError> {
-        let mut tester = tester(application);
+        let mut tester = Tester::new(application, None);
         let (run, _) = self.find(&mut tester, &ReplayLimits::new(None, None, &|_, _| {}))?;
         let Some(witness) = witness(run, &self.check) else { return Ok(None) };
         let survey = Survey::take(&mut tester.runner, witness.case().seed)?;

@@ -2,6 +2,7 @@
 
 use super::cause::Violation;
 use crate::RealError;
+use crate::application_test::description::application::Application;
 use crate::application_test::description::config::RECOVERY;
 use crate::application_test::planning::{RareWork, Survey, look_ahead};
 use crate::application_test::reporting::artifact::ApplicationArtifact;
@@ -11,6 +12,7 @@ use crate::campaign::fault::Action;
 use crate::campaign::shrink::Shrunk;
 use crate::campaign::workload::{self, Summary, Witness};
 use locklab_scenarios_core::test_report::TestFinding;
+use std::collections::BTreeSet;
 use std::mem::discriminant;
 use std::sync::Arc;
 
@@ -35,6 +37,9 @@ pub(super) struct Tester<'a> {
     pub(super) runner: Runner<'a>,
     /// It is `None` before the survey.
     pub(super) knowledge: Option<Arc<Knowledge>>,
+    /// The checks with a violation that has outlasted a continued run. Their further violations are
+    /// continued only if they may be new bugs.
+    lasting: BTreeSet<String>,
 }
 
 impl From<Run> for Trial {
@@ -49,7 +54,22 @@ pub(super) fn witness<'a>(run: Run, check: &str) -> Option<Witness<Tester<'a>>> 
     Some(Witness { run: run.into(), violation: check.to_owned() })
 }
 
-impl Tester<'_> {
+impl<'a> Tester<'a> {
+    pub(super) fn new(application: &'a Application, knowledge: Option<Arc<Knowledge>>) -> Self {
+        Self { runner: Runner::new(application), knowledge, lasting: BTreeSet::new() }
+    }
+
+    /// Finds out whether the violations of a run last, apart from those of checks with a known bug.
+    pub(super) fn outlast_new(&mut self, mut run: Run) -> Result<Run, RealError> {
+        let mut open = Vec::from_iter(run.history.retries.keys().cloned());
+        open.retain(|it| !self.lasting.contains(it));
+        for check in open {
+            run = self.runner.outlast(run, &check)?;
+            self.lasting.extend(run.history.violation(&check).map(|_| check.clone()));
+        }
+        Ok(run)
+    }
+
     fn standard(&self) -> impl Iterator<Item = &Case> {
         self.knowledge.iter().flat_map(|it| &it.standard)
     }
@@ -98,7 +118,8 @@ impl workload::Runner for Tester<'_> {
 
     fn run(&mut self, case: Case) -> Result<Trial, RealError> {
         let Some(knowledge) = self.knowledge.as_ref().filter(|_| case.looks_ahead) else {
-            return self.runner.run(case).map(Trial::from);
+            let run = self.runner.run(case)?;
+            return self.outlast_new(run).map(Trial::from);
         };
         let rare = look_ahead(&mut self.runner, &knowledge.survey, case.seed);
         // No case repeats a probe.
@@ -116,10 +137,12 @@ impl workload::Runner for Tester<'_> {
     }
 
     fn confirm(&mut self, known: Witness<Self>) -> Result<Option<Witness<Self>>, RealError> {
-        match known.run.run.is_quick {
-            false => Ok(Some(known)),
-            true => Ok(witness(self.runner.run(known.run.run.case)?, &known.violation)),
+        let Witness { run: Trial { mut run, .. }, violation: check } = known;
+        if run.is_quick {
+            run = self.runner.run(run.case)?;
         }
+        run = self.outlast_new(run)?;
+        Ok(witness(self.runner.outlast(run, &check)?, &check))
     }
 
     fn reproduce(&mut self, case: Case, like: &Witness<Self>) -> Option<Witness<Self>> {
@@ -127,8 +150,16 @@ impl workload::Runner for Tester<'_> {
         let (old, application) = (&like.case().faults, self.runner.application);
         let unchanged = case.faults.iter().zip(old).take_while(|(new, old)| new == old).count();
         let first = unchanged + usize::from(case.faults.len() == old.len());
-        let case = self.runner.aim(case, first).ok().filter(|it| it.is_tolerated(application))?;
-        witness(self.runner.run_in(case, Mode::Quick).ok()?, &like.violation)
+        // A job keeps its place in the program, and a timer keeps its time.
+        let aims = [Some(&like.run.run.history), None].into_iter();
+        let mut tried = None;
+        let mut cases = aims.filter_map(|original| {
+            let aimed = self.runner.aim(case.clone(), first, original).ok()?;
+            let is_new = tried.replace(aimed.clone()).is_none_or(|it| it != aimed);
+            let aimed = Some(aimed).filter(|it| is_new && it.is_tolerated(application))?;
+            self.runner.run_in(aimed, Mode::Quick).ok()
+        });
+        cases.find_map(|run| witness(run, &like.violation))
     }
 
     fn simpler(&self, case: &Case) -> Vec<Case> {

@@ -1,5 +1,6 @@
 //! Surveys an application, plans its test, and keeps what its runs have shown.
 
+use super::follow_ups::{FollowUps, Purpose, standard_job};
 use super::progress::Progress;
 use super::tester::{Knowledge, Tester, Trial};
 use crate::RealError;
@@ -9,14 +10,13 @@ use crate::application_test::description::application::{Application, failure};
 use crate::application_test::description::config::{PROGRESS, RECOVERY};
 use crate::application_test::observation::{Anomaly, anomalies};
 use crate::application_test::planning::{
-    Recovery, Search, Standard, Survey, Tier, baseline, diagnose, enumerated, longer_outage,
-    unsurveyed_work,
+    Search, Standard, Survey, Tier, baseline, diagnose, enumerated, ranks, unsurveyed_work,
 };
 use crate::application_test::reporting::artifact::ApplicationArtifact;
 use crate::application_test::reporting::story::guarantee;
-use crate::application_test::running::{Case, LONG_PERIOD, MAX_EXTRA_ATTEMPTS, Run, Runner};
+use crate::application_test::running::{Case, LONG_PERIOD, MAX_EXTRA_ATTEMPTS, Run};
 use crate::campaign::budget::Budget;
-use crate::campaign::fault::seconds;
+use crate::campaign::fault::{Ticks, seconds};
 use crate::campaign::run::{Plan, run, stamp, unprepared};
 use crate::campaign::schedule::{Job, Source};
 use crate::campaign::tally::Tally;
@@ -27,25 +27,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-/// The standard cases at the points of recovery code are at most this many, or one for each step of the work.
-/// The others follow the standard cases.
-const MIN_RECOVERY_CASES: usize = 12;
-
-/// The tier of a standard case.
-type Purpose = Option<Tier>;
-
 struct Workers<'a> {
     application: &'a Application,
     knowledge: Arc<Knowledge>,
     search: Search,
-    recovery: Recovery,
-    /// How many more cases at new points can be standard ones.
-    recovery_cases: usize,
-    /// How many have exceeded that limit.
-    deferred_recovery_cases: usize,
+    follow_ups: FollowUps<'a>,
     progress: Progress,
-    /// What the cost limits have left out.
-    omissions: BTreeSet<String>,
+    /// The recovery time that a slow recovery has needed, if there was one.
+    recovery_ms: Ticks,
     leader_changes: u64,
     /// Whether a check has failed to run, and whether one is violated without any fault.
     has_failed_check: bool,
@@ -69,7 +58,7 @@ pub fn test(
     observer: &dyn Observer<ApplicationArtifact>,
 ) -> Result<TestReport, RealError> {
     Budget::enforce(settings, application.timing(), |budget| {
-        let mut tester = Tester { runner: Runner::new(application), knowledge: None };
+        let mut tester = Tester::new(application, None);
         let (plan, mut report) = (plan(&mut tester, budget.options), empty_report(application));
         // A worker has failed to start, or has kept the run from going on.
         let failed = tester
@@ -89,8 +78,7 @@ pub fn test(
         match plan {
             Ok(Ok(plan)) => {
                 let knowledge = tester.knowledge.clone();
-                let new_tester =
-                    || Tester { runner: Runner::new(application), knowledge: knowledge.clone() };
+                let new_tester = || Tester::new(application, knowledge.clone());
                 Ok(run(plan, report, (tester, new_tester), budget, observer))
             }
             Ok(Err(problem)) => {
@@ -105,12 +93,6 @@ pub fn test(
             Err(error) => unprepared(error, report, budget),
         }
     })
-}
-
-fn standard_job(tier: Tier, case: Case) -> Job<Case, Purpose> {
-    let site = case.faults.last().filter(|it| !it.is_race).and_then(|it| it.site.as_ref());
-    let step = site.filter(|it| it.position.is_some()).map(|it| it.step.clone());
-    Job { source: Source::Standard, case, purpose: Some(tier), step, rank: tier as u8 }
 }
 
 /// The inner error is why a test would prove nothing.
@@ -130,17 +112,19 @@ fn plan<'a>(
         return Ok(Err(problem));
     }
     let first = runner.recheck(baseline)?;
+    let first = tester.outlast_new(first)?;
     let standard = Standard::plan(application, &survey);
-    let mut jobs =
-        Vec::from_iter(standard.cases.iter().map(|it| standard_job(it.tier, it.case.clone())));
+    let ranked = standard.cases.iter().zip(ranks(&standard.cases));
+    let mut jobs = Vec::from_iter(
+        ranked.map(|(it, rank)| Job { rank, ..standard_job(it.tier, it.case.clone()) }),
+    );
     if !survey.has_ended && application.file.duration.or(application.file.warm_up).is_none() {
         jobs.push(standard_job(
             Tier::RareJobs,
             Case { looks_ahead: true, ..Case::first(options.seed) },
         ));
     }
-    let others =
-        standard.deferred.iter().cloned().chain(enumerated(application, &survey, &standard.cases));
+    let others = enumerated(application, &survey, &standard).into_iter();
     jobs.extend(others.map(|it| Source::Enumerated.job(it)));
     let knowledge = Arc::new(Knowledge {
         standard: standard.cases.iter().map(|it| it.case.clone()).collect(),
@@ -150,11 +134,9 @@ fn plan<'a>(
     let workload = Workers {
         application,
         search: Search::new(survey, (options.seed, options.shard.0)),
-        recovery: Recovery::new(application, survey),
-        recovery_cases: standard.work.len().max(MIN_RECOVERY_CASES),
-        deferred_recovery_cases: 0,
         progress: Progress::new(&standard),
-        omissions: standard.omissions.into_iter().collect(),
+        follow_ups: FollowUps::new(application, survey, standard.work.len(), standard.omissions),
+        recovery_ms: 0,
         leader_changes: 0,
         has_failed_check: false,
         fails_without_faults: false,
@@ -192,36 +174,6 @@ fn doubt(name: &str, problem: String) -> AdapterCheckRow {
 }
 
 impl Workers<'_> {
-    /// The further cases to which a standard one leads.
-    fn follow_ups(
-        &mut self,
-        tier: Tier,
-        run: &Run,
-        anomalies: &[Anomaly],
-    ) -> Vec<Job<Case, Purpose>> {
-        let (longer, omission) = longer_outage(self.application, run);
-        self.omissions.extend(omission);
-        let mut jobs = Vec::from_iter(longer.map(|case| standard_job(Tier::Long, case)));
-        // Their runs are too costly to repeat with further faults.
-        if tier >= Tier::Long {
-            return jobs;
-        }
-        let sequels =
-            self.recovery.sequels(self.application, &self.knowledge.survey, run, anomalies);
-        jobs.extend(sequels.races.into_iter().map(|case| standard_job(Tier::Races, case)));
-        jobs.extend(sequels.essential.into_iter().map(|case| standard_job(Tier::Recovery, case)));
-        for case in sequels.at_points {
-            jobs.push(if self.recovery_cases > 0 {
-                standard_job(Tier::Recovery, case)
-            } else {
-                self.deferred_recovery_cases += 1;
-                Source::FollowUp.job(case)
-            });
-            self.recovery_cases = self.recovery_cases.saturating_sub(1);
-        }
-        jobs
-    }
-
     /// Warns of what a passing run has shown, although no invariant has objected.
     fn warn(&mut self, run: &Run, anomalies: &[Anomaly], tally: &mut Tally) {
         let (after, operations) = (run.as_injected().describe(), run.history.operations());
@@ -237,6 +189,14 @@ impl Workers<'_> {
                     operations[release].texts[0], name(release)
                 ),
             });
+        }
+        for (name, time) in &run.history.slow_recoveries {
+            self.forgiven.insert(name.clone());
+            tally.warn(format!(
+                "a recovery is slow: {name:?} held only {} s later, {after}. Set `recovery` in app.toml to the \
+                 longest time that you accept",
+                time.as_secs()
+            ));
         }
         for invariant in self.application.file.invariants.iter().filter(|it| it.always.is_none()) {
             if let Some(length) = run.history.forgiven.get(&invariant.name)
@@ -255,6 +215,8 @@ impl Workers<'_> {
 
 impl<'a> Workload<Tester<'a>> for Workers<'a> {
     type Purpose = Purpose;
+
+    const GUESSES: bool = true;
 
     fn random(&mut self) -> Option<(Purpose, Case)> {
         Some((None, self.search.next(self.application, &self.knowledge.survey)))
@@ -278,6 +240,7 @@ impl<'a> Workload<Tester<'a>> for Workers<'a> {
         let may_flicker = self.application.has_flickered.load(Relaxed)
             || self.knowledge.survey.base.settle_ms > LONG_PERIOD;
         case.extra_attempts = if may_flicker { MAX_EXTRA_ATTEMPTS } else { 0 };
+        case.recovery_ms = case.recovery_ms.max(self.recovery_ms);
     }
 
     fn observe(
@@ -294,6 +257,9 @@ impl<'a> Workload<Tester<'a>> for Workers<'a> {
             self.missing_kinds.retain(|it| it != kind);
         }
         self.leader_changes += run.history.leader_changes;
+        if !run.history.slow_recoveries.is_empty() {
+            self.recovery_ms = self.recovery_ms.max(run.case.recovery_ms);
+        }
         for (name, (_, verdict)) in &run.history.verdicts {
             tally.report.count_check((name, guarantee(name)), u64::from(*verdict == Verdict::Held));
             match verdict {
@@ -312,9 +278,12 @@ impl<'a> Workload<Tester<'a>> for Workers<'a> {
                 anomalies(run.history.operations(), |it| self.knowledge.survey.focus.covers(it));
             self.warn(run, &anomalies, tally);
             self.search.observe(&self.knowledge.survey, &run.case, &run.history);
-            seen.follow_ups.extend(
-                tier.map(|tier| self.follow_ups(tier, run, &anomalies)).unwrap_or_default(),
-            );
+            seen.follow_ups.extend(self.follow_ups.of(
+                &self.knowledge.survey,
+                tier,
+                run,
+                &anomalies,
+            ));
         }
         tally.report.suite.planned +=
             seen.follow_ups.iter().filter(|it| it.source == Source::Standard).count() as u64;
@@ -349,12 +318,7 @@ impl<'a> Workload<Tester<'a>> for Workers<'a> {
 
     fn finish(self, report: &mut TestReport) {
         self.progress.report(report);
-        self.omissions.iter().for_each(|it| report.add_coverage(it));
-        if let count @ 1.. = self.deferred_recovery_cases {
-            report.add_coverage(&format!(
-                "The recovery code has many steps, so {count} of its faults are not among the standard cases."
-            ));
-        }
+        self.follow_ups.omissions().for_each(|it| report.add_coverage(&it));
         let survey = &self.knowledge.survey;
         self.unsurveyed_work.iter().for_each(|doubt| report.add_doubt(doubt));
         if !self.missing_kinds.is_empty() && report.findings.is_empty() {

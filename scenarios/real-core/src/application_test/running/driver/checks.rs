@@ -3,6 +3,7 @@
 //! The workers keep running during a check, because stopping them would be a fault. A check may
 //! therefore see work in progress, and counts as violated only if it goes on failing, or must always hold.
 
+use super::continuation::Continuation;
 use super::watch::Watch;
 use super::{Driver, Entry};
 use crate::RealError;
@@ -31,6 +32,8 @@ pub(crate) enum Mode<'a> {
     Full,
     /// The first failure of an invariant counts. This is cheaper, but may be a false alarm.
     Quick,
+    /// Like [`Full`](Self::Full), but then goes on retrying one check.
+    Continue(&'a str, Continuation),
     /// Runs the invariants once, before any worker has done anything.
     BeforeWork,
     /// Runs the invariants several times, to see whether they fail on work in progress.
@@ -63,10 +66,15 @@ impl Driver<'_> {
         self.history.load_steps = self.machines.control().steps();
         // Checks shift the timing slightly, so they start only when the run leaves its survey.
         let first = case.faults.first().map(|it| it.start());
-        let first = first.or(matches!(mode, Mode::Full | Mode::Quick).then(|| self.now()));
+        let is_checked = matches!(mode, Mode::Full | Mode::Quick | Mode::Continue(..));
+        let first = first.or(is_checked.then(|| self.now()));
         let mut watch = Watch::new(&self.application.file.invariants, first);
         match mode {
             Mode::Full | Mode::Quick => self.run_and_check(&mut watch, mode)?,
+            Mode::Continue(check, how) => {
+                self.run_and_check(&mut watch, mode)?;
+                self.continue_run(check, how)?;
+            }
             Mode::BeforeWork => {
                 let slots =
                     self.application.slot(0)..self.application.slot(self.history.workers.len());
@@ -81,6 +89,7 @@ impl Driver<'_> {
             Mode::Probe => self.probe()?,
         }
         (0..self.history.workers.len()).for_each(|worker| self.read_assertions(worker));
+        self.record_backlog();
         (self.history.has_work_left, self.history.has_leaders) =
             (!self.are_workers_done(), !self.leaders.is_empty());
         (self.history.end, self.history.hash) = (self.now(), self.machines.control().trace_hash());
@@ -117,15 +126,25 @@ impl Driver<'_> {
         times.extend(spread(self.case.extra_attempts, recovery));
         times.sort();
         times.truncate(if matches!(mode, Mode::Quick) { 1 } else { times.len() });
+        let first_check = self.now();
         self.check_invariants(&times)?;
         before.map_or(Ok(()), |before| self.check_progress((healed, before), recovery))?;
         self.check_recovery(healed)?;
+        // The work that has made one check hold late, such as a redelivery, can violate another.
+        let is_late = |(at, verdict): &(Time, Verdict)| {
+            *verdict == Verdict::Held && at.since(first_check) > recovery / 8
+        };
+        let has_held_late = self.case.checks_by_kind && self.history.verdicts.values().any(is_late);
         let mut invariants = self.application.file.invariants.iter();
         let any_holds =
             invariants.any(|invariant| self.history.violation(&invariant.name).is_none());
-        if any_holds && !self.case.faults.is_empty() && self.await_recurring_work()? {
+        if any_holds
+            && !self.case.faults.is_empty()
+            && (self.await_recurring_work()? || has_held_late)
+        {
             self.check_invariants(&times)?;
         }
+        self.record_retries();
         Ok(())
     }
 
@@ -168,9 +187,10 @@ impl Driver<'_> {
         let open = invariants.filter(|it| self.history.violation(&it.name).is_none());
         let mut open = Vec::from_iter(open.map(|it| (it, self.now(), Verdict::Unreached)));
         let start = self.now();
+        let checks_by_kind = self.case.checks_by_kind;
         let is_settled = |invariant: &Invariant, verdict: &Verdict| {
-            *verdict == Verdict::Held
-                || invariant.must_always_hold() && matches!(verdict, Verdict::Violated(_))
+            let is_final = invariant.must_always_hold() || checks_by_kind && !invariant.can_heal();
+            *verdict == Verdict::Held || is_final && matches!(verdict, Verdict::Violated(_))
         };
         let mut previous = Duration::ZERO;
         for time in times {

@@ -7,6 +7,7 @@ use crate::application_test::description::config::RECOVERY;
 use crate::application_test::description::ticks::duration;
 use crate::application_test::running::Fault;
 use locklab_protocols::time::Time;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// How often a worker must fail in a row to be in a crash loop.
@@ -41,12 +42,18 @@ impl Driver<'_> {
 
     /// A worker whose starts since `healed` have failed, as have those of all with its command, and the
     /// fewest such failures among them. A standby may exit while another copy works.
-    fn failing_worker(&self, healed: Time) -> Option<(usize, usize)> {
+    pub(super) fn failing_worker(&self, healed: Time) -> Option<(usize, usize)> {
         self.copies(None).find_map(|index| {
             let failures =
                 self.copies(Some(index)).map(|copy| self.failures_since(copy, healed)).min()?;
             (failures > 0).then_some((index, failures))
         })
+    }
+
+    /// A worker whose supervisor has given up on all its copies.
+    pub(super) fn abandoned_worker(&self) -> Option<usize> {
+        let is_abandoned = |index: usize| self.history.workers[index].is_abandoned;
+        self.copies(None).find(|index| self.copies(Some(*index)).all(is_abandoned))
     }
 
     /// The built-in check that no worker fails at every start.
@@ -67,10 +74,7 @@ impl Driver<'_> {
             }
             self.advance(self.now() + POLL_INTERVAL)?;
         }
-        let is_abandoned = |index: usize| self.history.workers[index].is_abandoned;
-        if let Some(index) =
-            self.copies(None).find(|index| self.copies(Some(*index)).all(is_abandoned))
-        {
+        if let Some(index) = self.abandoned_worker() {
             let (name, why) =
                 (&self.application.workers[index].0, &self.history.workers[index].last_failure);
             let limit = self
@@ -90,9 +94,13 @@ impl Driver<'_> {
         let (start, lately) = (self.now(), duration(self.case.settle_ms) / 2);
         let deadline = start + self.recovery_time() * 2;
         let is_missing = |driver: &Self| {
-            let recent =
-                || driver.history.messages().rev().take_while(|it| it.sent + lately >= start);
-            driver.case.recurring.iter().any(|label| recent().all(|it| it.label != *label))
+            let operations = driver.history.operations().iter();
+            let recent = operations.filter(|it| it.end() + lately >= start);
+            // Older cases have the labels of replies.
+            let labels =
+                recent.flat_map(|it| [it.success_label(), it.conclusion().map(|it| &it.label)]);
+            let seen = BTreeSet::from_iter(labels.flatten());
+            driver.case.recurring.iter().any(|label| !seen.contains(label))
         };
         while self.now() < deadline && is_missing(self) {
             self.advance(self.now() + lately.max(POLL_INTERVAL))?;

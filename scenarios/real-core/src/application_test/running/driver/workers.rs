@@ -1,10 +1,11 @@
 //! Starts and restarts the workers, as a supervisor or cron would.
 
+use super::output::Log;
 use super::starts::Start;
-use super::{Driver, Entry, append};
+use super::{Driver, Entry};
 use crate::RealError;
 use crate::application_test::checking::assertions::AssertionFiles;
-use crate::application_test::checking::outcome::{Outcome, Verdict, last_lines};
+use crate::application_test::checking::outcome::{Outcome, Verdict};
 use crate::application_test::description::worker::Restart;
 use locklab_protocols::time::Time;
 use locklab_virtual_time::{ExitStatus, ProcessId};
@@ -21,9 +22,6 @@ const STABLE: Duration = Duration::from_secs(10);
 const SYSTEMD_DELAY: Duration = Duration::from_millis(100);
 const SYSTEMD_LIMIT: (usize, Duration) = (5, Duration::from_secs(10));
 
-/// The bytes of a worker's log that are kept at least.
-const MAX_LOG: usize = 1 << 20;
-
 /// A scheduled start is skipped while the machine has this many processes. Cron has no such limit,
 /// but memory does.
 const MAX_OVERLAP: usize = 32;
@@ -36,7 +34,7 @@ pub(super) struct Process {
     /// Whether its machine has sent a request since its start, apart from those that set up a connection.
     pub(super) has_begun: bool,
     started: Time,
-    output: Vec<u8>,
+    pub(super) output: Vec<u8>,
     assertions: AssertionFiles,
 }
 
@@ -62,8 +60,7 @@ pub(crate) struct Worker {
     failed: Vec<(Time, Time)>,
     /// The end of the output of the last process that failed.
     pub(crate) last_failure: String,
-    /// The output of all its processes. Only a very long one loses its start.
-    pub(crate) log: Vec<u8>,
+    pub(crate) log: Log,
 }
 
 impl Worker {
@@ -165,24 +162,6 @@ impl Driver<'_> {
         let mut workers = self.history.workers.iter().enumerate();
         workers
             .find_map(|(index, it)| Some((index, it.processes.iter().position(|it| it.id == id)?)))
-    }
-
-    pub(super) fn worker_output(&mut self, id: ProcessId, bytes: &[u8]) {
-        let Some((index, position)) = self.find(id) else { return };
-        let log = &mut self.history.workers[index].log;
-        log.extend_from_slice(bytes);
-        if log.len() > 2 * MAX_LOG {
-            crate::secrets::cut(log, MAX_LOG);
-        }
-        let output = &mut self.history.workers[index].processes[position].output;
-        let line_start = output.iter().rposition(|it| *it == b'\n').map_or(0, |at| at + 1);
-        let text = String::from_utf8_lossy(&[&output[line_start..], bytes].concat()).into_owned();
-        append(output, bytes);
-        // Indented lines are usually the frames of a stack trace.
-        let lines = text
-            .split_inclusive('\n')
-            .filter(|it| it.ends_with('\n') && !it.starts_with(char::is_whitespace));
-        lines.for_each(|line| self.record(Entry::Output(index, last_lines(line))));
     }
 
     pub(super) fn worker_exited(&mut self, id: ProcessId, status: ExitStatus) {
