@@ -312,14 +312,19 @@ impl Baseline {
 
 impl BaselineCell {
     /// Returns true if its only violation is an extra run with a witness seed, outside `seeds`.
-    pub(super) fn is_witness(&self, seeds: Seeds) -> bool {
+    fn is_witness(&self, seeds: Seeds) -> bool {
         self.broken == 1
             && self.seed.is_some_and(|seed| WITNESS_SEEDS.contains(&seed) && !includes(seeds, seed))
     }
 
+    /// Its violations in runs with these seeds. A witness was searched for, and is not a sample.
+    pub(super) fn sampled_violations(&self, seeds: Seeds) -> u64 {
+        if self.is_witness(seeds) { 0 } else { self.broken }
+    }
+
     /// The number of runs with these seeds in which the guarantee held or was violated.
     fn counted_runs(&self, seeds: Seeds) -> u64 {
-        self.held.saturating_add(if self.is_witness(seeds) { 0 } else { self.broken })
+        self.held.saturating_add(self.sampled_violations(seeds))
     }
 
     fn can_be(&self, seeds: Seeds) -> bool {

@@ -74,11 +74,10 @@ impl ComparedCell<'_> {
         }
     }
 
-    /// The old and the new number of violations. A witness was searched for, and is not a sample.
+    /// The old and the new number of violations.
     fn broken(&self) -> (u64, u64) {
-        let old_witnesses = u64::from(self.was.is_witness(self.pair.baseline.seeds));
-        let new_witnesses = self.is.runs.saturating_sub(self.pair.is.runs);
-        (self.was.broken - old_witnesses, self.is.broken_runs.saturating_sub(new_witnesses))
+        let seeds = self.pair.baseline.seeds;
+        (self.was.sampled_violations(seeds), BaselineCell::of(self.is).sampled_violations(seeds))
     }
 
     /// Compares how often the guarantee is violated.

@@ -141,7 +141,7 @@ fn report(input: &[u8]) -> Result<(), String> {
     Ok(())
 }
 
-/// Makes everything of a report that is made of one, of some of them.
+/// Compares a report with itself. Some reports are also written in every format.
 fn use_up(report: &Report, input: &[u8]) {
     if is_one_of(16, input) {
         let again = Report::from_json(&report.to_json());
@@ -149,13 +149,13 @@ fn use_up(report: &Report, input: &[u8]) {
         html::report(report);
         junit::junit(report);
         markdown::markdown(report);
-        let baseline = Baseline::of(report, Tolerances::default());
-        match changes(&baseline, report) {
-            Ok(found) => assert_eq!(found, Vec::new(), "a report differs from itself"),
-            Err(why) => {
-                let is_whole = report.shard.is_none() && report.partial.is_none();
-                assert!(!is_whole, "a report cannot be held against itself: {why}");
-            }
+    }
+    let baseline = Baseline::of(report, Tolerances::default());
+    match changes(&baseline, report) {
+        Ok(found) => assert_eq!(found, Vec::new(), "a report differs from itself"),
+        Err(why) => {
+            let is_whole = report.shard.is_none() && report.partial.is_none();
+            assert!(!is_whole, "a report cannot be held against itself: {why}");
         }
     }
 }
