@@ -84,3 +84,46 @@ fn always_is_refused_for_what_no_fault_could_leave_intact() {
     let url = (r#"command = ["bash", "once.sh"]"#, "url = 'http://worker/'\nalways = true");
     Project::new(&[NO_RETRY, url]).test("", 2, &["remove `always`"]);
 }
+
+#[test]
+fn a_pause_ends_while_the_successor_still_works() {
+    if !is_installed("redis") {
+        return;
+    }
+    // The worker sees whether a successor has finished, but not whether one is at work.
+    let test = |is_mine: &str, code| {
+        let keys = "duration = '8s'\nWORKER count = 2";
+        let script = format!(
+            "until [ $(r exists done) = 1 ]; do
+                if [ \"$(r set lock $HOSTNAME nx px 4000)\" ]; then
+                    sleep 0.2; r eval \"if {is_mine} then redis.call('incr', KEYS[3]) end\" 3 done lock charges $HOSTNAME
+                    r eval \"if redis.call('get', KEYS[2]) == ARGV[1] then redis.call('set', KEYS[1], 1) end\" 2 done lock $HOSTNAME
+                fi; sleep 0.1
+            done"
+        );
+        let script = script.replace("CHARGE", "redis.call('exists', KEYS[1]) == 0");
+        let project = on_redis(keys, &script, "[ 0$(r get charges) -lt 2 ]");
+        project.expect("test shop --jobs 1 --first --faults pause --runs 14", code, &[]);
+    };
+    test("CHARGE", 1);
+    test("redis.call('exists', KEYS[3]) == 0", 0);
+}
+
+#[test]
+fn recovery_code_gets_races_of_its_own() {
+    if !is_installed("redis") {
+        return;
+    }
+    // Only after a crash do both workers find the job abandoned, one second apart.
+    let test = |requeue: &str, code| {
+        let keys = "duration = '12s'\nfaults.pause = '3s'\nfaults.delay = '3s'\nWORKER count = 2";
+        let script = format!(
+            "if [ \"$(r set job running nx)\" ]; then r set job done; fi
+            sleep $((5 + ${{HOSTNAME#*-}})); [ $(r get job) = done ] || {{ {requeue}; }}"
+        );
+        let project = on_redis(keys, &script, "[ $(r llen queue) -lt 2 ]");
+        project.expect("test shop --jobs 1 --first --faults crash,delay --runs 30", code, &[]);
+    };
+    test("[ $(r exists queue) = 1 ] || r rpush queue 1", 1);
+    test("[ $(r setnx requeued 1) = 0 ] || r rpush queue 1", 0);
+}

@@ -42,6 +42,22 @@ fn the_standard_cases_keep_a_server_down_for_minutes() {
 }
 
 #[test]
+fn the_standard_cases_keep_a_server_down_while_the_workers_boot() {
+    let test = |on_error: &str, code| {
+        let work = format!(
+            "until bash store.sh PUT /hello; do {on_error}; sleep 1; done; while sleep 5; do bash store.sh PUT /a; done"
+        );
+        project("true", &work, &[NOT_GIVEN_UP]).expect(
+            "test shop --jobs 1 --first --runs 4",
+            code,
+            &[],
+        );
+    };
+    test("touch $SHARED_DIR/gave-up", 1);
+    test("true", 3);
+}
+
+#[test]
 fn a_retry_limit_is_found_although_each_retry_loads_a_large_program() {
     let load = format!("cat {} > /dev/null", "http.sh ".repeat(300));
     let retry =

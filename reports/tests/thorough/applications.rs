@@ -6,6 +6,7 @@
 mod action;
 mod compose;
 mod containers;
+mod experiments;
 mod generated_builds;
 mod import_details;
 mod invariants;
@@ -42,8 +43,8 @@ fn a_finding_is_reported_replayed_and_gated() {
 
 #[test]
 fn one_standard_case_that_ends_early_makes_the_test_inconclusive() {
-    // Only a graceful stop provokes the flood of output.
-    let work = r#""trap 'yes | head -n 200000; exit' TERM; bash http.sh POST /charge; sleep 1""#;
+    // Only a graceful stop provokes the endless flood of output.
+    let work = r#""trap yes TERM; bash http.sh POST /charge; sleep 1""#;
     let project = Project::new(&[NO_RETRY, (WORK, work)]);
     project.test("", 3, &["a standard case ended early"]);
 }

@@ -61,6 +61,17 @@ fn without_a_change_nothing_is_told() {
 }
 
 #[test]
+fn a_violation_outside_the_seeds_is_a_witness_on_both_sides() {
+    let mut report = Report { seeds: Seeds::all(100, 20), ..REPORT.clone() };
+    let mut broken = report.cells.iter_mut().filter(|it| it.broken_runs > 0);
+    broken.next().expect("the pause outlasts the lease").broken_runs = 1;
+    report.measures.iter_mut().for_each(|row| row.runs = 2);
+    report.cells.iter_mut().for_each(|cell| cell.runs = 2);
+    report.cells.retain(|it| it.broken_runs == 1);
+    assert_eq!(changes(&Baseline::of(&report, Tolerances::default()), &report), Ok(Vec::new()));
+}
+
+#[test]
 fn a_baseline_with_an_alias_is_compared_with_the_renamed_scenario() {
     let registry = Registry::shelf().only(&["ttl"]).expect("a built-in lock");
     let report = |name| {
