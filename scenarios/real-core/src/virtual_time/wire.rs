@@ -23,7 +23,7 @@ pub(crate) mod tests;
 mod zookeeper;
 
 pub(super) use effects::Effects;
-pub(crate) use redis::Scripts;
+pub(crate) use redis::{NIL, Scripts};
 
 use frame::{Call, Frame, Status};
 use reader::Reader;

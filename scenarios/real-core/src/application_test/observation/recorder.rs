@@ -49,8 +49,10 @@ pub(crate) struct Recorder {
     scripts: Scripts,
 }
 
-fn brief(texts: &mut Vec<String>) -> String {
-    wire::brief(&wire::line(std::mem::take(texts).iter().map(String::as_str)))
+fn take_line(texts: &mut Vec<String>) -> String {
+    wire::abbreviate_scripts(&wire::line(std::mem::take(texts).iter().map(String::as_str)), |_| {
+        true
+    })
 }
 
 impl Recorder {
@@ -159,7 +161,7 @@ impl Recorder {
             Frame::Notice(call) => (None, call),
         };
         let mut texts = [String::new(), String::new()];
-        texts[sender as usize] = brief(&mut connection.texts[sender as usize]);
+        texts[sender as usize] = take_line(&mut connection.texts[sender as usize]);
         let request = Request::of(call, stamp.wall_time, &mut connection.prepared);
         let index = self.begin(route, request, texts, stamp);
         // Nothing tells which undecoded request a reply is for, so it is taken to be for the last one.
@@ -178,7 +180,7 @@ impl Recorder {
         let (_, number) =
             connection.pending.remove(connection.pending.iter().position(|it| it.0 == channel)?);
         let (text, index) = (
-            brief(&mut connection.texts[Sender::Server as usize]),
+            take_line(&mut connection.texts[Sender::Server as usize]),
             number.checked_sub(self.forgotten)?,
         );
         let operation = self.operations.get_mut(index)?;
@@ -209,7 +211,7 @@ impl Recorder {
     ) -> Option<usize> {
         let texts = &mut connection.texts[Sender::Server as usize];
         texts.retain(|it| !it.is_empty());
-        let text = (!texts.is_empty()).then(|| brief(texts))?;
+        let text = (!texts.is_empty()).then(|| take_line(texts))?;
         let last = connection
             .answered
             .and_then(|it| self.operations.get_mut(it.checked_sub(self.forgotten)?));
@@ -217,7 +219,7 @@ impl Recorder {
         if let Some(last) =
             last.filter(|it| it.answered.is_none() || stamp.sent <= it.end() + CONTINUATION)
         {
-            last.texts[1] = wire::brief(&format!("{}; {text}", last.texts[1]));
+            last.texts[1] = wire::line([&*last.texts[1], &*text].into_iter());
             return None;
         }
         Some(self.begin(route, Request::new("(event)", effect), [String::new(), text], stamp))

@@ -1,15 +1,23 @@
 //! Turns a run into a finding and its story.
 //!
-//! A run has thousands of messages, and a story has room for about 25 lines. `steps` joins the operations
-//! of each write, `evidence` ranks the steps by comparing the run with the same case without faults,
-//! and `lines` writes as many of them as fit.
+//! A run has thousands of messages, and a story has room for a few dozen lines. `record` joins the operations
+//! of each write, `trail` follows the harmed job through them, `evidence` ranks them by comparing the run
+//! with the same case without faults, and `lines` writes as many of them as fit.
 
 mod differences;
 mod evidence;
+mod exceptions;
 mod harm;
+mod ids;
 mod lines;
+mod record;
 mod rivals;
+mod stalls;
+mod statements;
 mod steps;
+#[cfg(test)]
+mod tests;
+mod trail;
 mod words;
 
 pub(crate) use lines::trace;
@@ -22,6 +30,7 @@ use crate::campaign::story;
 use crate::secrets::mask;
 use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::{Property, StoryLine, StoryLineKind, TestFinding};
+use record::{Nodes, Record};
 use std::time::Duration;
 
 /// How long a run continues after the message that it is meant to show.
@@ -100,26 +109,30 @@ pub(crate) fn story(
         faults
             .iter()
             .zip(&earlier)
-            .filter_map(|(fault, earlier)| steps::lost(fault, &run.history, earlier.as_ref()?))
+            .filter_map(|(fault, earlier)| record::lost(fault, &run.history, earlier.as_ref()?))
             .flatten(),
     );
-    let (focus, log) = (&run.history.focus, &run.history.log);
-    let mut steps = steps::of(application, focus, (&run.history, until), (faults, &lost));
+    let history = &run.history;
+    let nodes = Nodes::of(application);
+    let mut steps =
+        record::steps(&nodes, &history.focus, &Record::of(history, until), (faults, &lost));
     let requests = faults.iter().zip(&earlier).map(|(fault, earlier)| {
         let mut messages = run.history.messages().chain(earlier.iter().flat_map(History::messages));
         (fault, messages.find(|it| fault.meets(it)))
     });
-    requests.for_each(|(fault, message)| steps::name_request(&mut steps, fault, message));
-    let of_history = |it: &History| steps::of(application, focus, (it, it.end), (&[], &[]));
+    requests.for_each(|(fault, message)| record::name_request(&mut steps, fault, message));
+    let of_history =
+        |it: &History| record::steps(&nodes, &history.focus, &Record::of(it, it.end), (&[], &[]));
     let usual = earlier.first().and_then(Option::as_ref).map(of_history);
     let reason = violation.map_or("", |(_, reason)| reason);
-    let runs = evidence::Runs::new(application, &run.case, (&steps, usual.as_deref()), reason);
+    let runs = evidence::Runs::new(&nodes, faults, (&steps, usual.as_deref()), reason);
     let warm_up =
-        log.first().filter(|(at, _)| *at > Time::ZERO + MARGIN).map(|(at, _)| StoryLine {
+        history.log.first().filter(|(at, _)| *at > Time::ZERO + MARGIN).map(|(at, _)| StoryLine {
             at: at.0,
             node: String::new(),
             kind: StoryLineKind::Detail,
             text: "(earlier steps belong to the warm-up, and are not recorded)".to_owned(),
         });
-    lines::fit(application, &steps, &runs.picks(&run.history), (warm_up, reason))
+    let picks = runs.picks(history.operations(), &history.focus);
+    lines::fit(&nodes, &steps, &picks, (warm_up, reason))
 }

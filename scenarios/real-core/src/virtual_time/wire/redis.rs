@@ -8,6 +8,9 @@ use std::collections::{BTreeMap, VecDeque};
 pub(super) const OPEN_SCRIPT: char = '\u{201c}';
 pub(super) const CLOSE_SCRIPT: char = '\u{201d}';
 
+/// The text of a reply that has no value.
+pub(crate) const NIL: &str = "(nil)";
+
 /// Values nested deeper than this are not decoded.
 const MAX_DEPTH: usize = 8;
 
@@ -121,8 +124,8 @@ fn value(input: &mut Reader<'_>, depth: usize) -> Decoded {
     let line = input.line()?;
     match kind {
         b'-' => Ok(format!("(error) {line}")),
-        b'_' => Ok("(nil)".to_owned()),
-        b'$' | b'*' if line == "-1" => Ok("(nil)".to_owned()),
+        b'_' => Ok(NIL.to_owned()),
+        b'$' | b'*' if line == "-1" => Ok(NIL.to_owned()),
         b'!' => input.block(&line).map(|text| format!("(error) {}", super::value(text))),
         b'$' | b'=' => input.block(&line).map(super::value),
         b'*' | b'~' | b'>' | b'%' | b'|' => {

@@ -7,7 +7,7 @@ mod sql;
 
 pub(crate) use sql::Prepared;
 
-use super::frame::{Call, Effect, Status};
+use super::frame::{Call, Effect, Statement, Status};
 use std::time::Duration;
 
 const UNDECODED: &str = "(undecoded)";
@@ -59,6 +59,8 @@ pub(crate) struct Request {
     pub(crate) is_commit: bool,
     pub(crate) changes_schema: bool,
     pub(crate) lock: Option<SessionLock>,
+    /// Its SQL, as it was sent. Secrets are not masked.
+    pub(crate) statements: Vec<Statement>,
 }
 
 impl Request {
@@ -79,13 +81,17 @@ impl Request {
             is_commit: false,
             changes_schema: false,
             lock: None,
+            statements: Vec::new(),
         }
     }
 
     /// `now` is the time since 1970, with which deadlines are compared.
     pub(crate) fn of(call: Call, now: Duration, prepared: &mut Prepared) -> Self {
         let mut request = match call {
-            Call::Sql(dialect, statements) => sql::request(dialect, &statements, now, prepared),
+            Call::Sql(dialect, statements) => {
+                let request = sql::request(dialect, &statements, now, prepared);
+                Self { statements, ..request }
+            }
             Call::Redis(words, script) => redis::request(&words, script.as_deref(), now),
             Call::Http { method, target, body } => fields::http(&method, &target, &body, now),
             Call::Command(command) => fields::command(command, now),

@@ -4,34 +4,55 @@ use super::evidence::{FEW, Pick, Runs, Tier};
 use super::steps::{Role, Step};
 use super::words;
 use locklab_protocols::time::Time;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// A step that occurs at least this often is a loop.
-const LOOP: usize = 3;
+pub(super) const LOOP: usize = 3;
 
-fn last_time(steps: &[Step]) -> Time {
+pub(super) fn last_time(steps: &[Step]) -> Time {
     steps.last().map_or(Time::ZERO, |it| it.at)
 }
 
-fn halfway(from: Time, to: Time) -> Time {
+pub(super) fn halfway(from: Time, to: Time) -> Time {
     Time(from.0.midpoint(to.0))
 }
 
 impl<'a> Runs<'a> {
     /// The positions of the steps like this one in the run without faults.
-    fn usually(&self, index: usize) -> &[usize] {
+    pub(super) fn usually(&self, index: usize) -> &[usize] {
         self.outcomes[1].get(&*self.steps[index].outcome).map_or(&[], |it| it)
+    }
+
+    /// The exceptions that the run without faults does not have.
+    pub(super) fn exceptions(&self, picks: &mut Vec<Pick<'a>>) {
+        let all = self.positions(self.start, |it| it.exception.is_some());
+        let new = self.distinct(all.filter(|it| self.usually(*it).is_empty()));
+        picks.extend(new.take(FEW).map(|it| Pick::counted(Tier::Decisive, it)));
     }
 
     /// The output that the run without faults does not have, or has only from another worker.
     pub(super) fn output(&self, picks: &mut Vec<Pick<'a>>) {
         // A line that ends with a colon only announces a stack trace.
-        let is_told =
-            |it: &Step| it.role == Role::Output && !it.kind.is_empty() && !it.text.ends_with(':');
+        let is_told = |it: &Step| {
+            it.role == Role::Output
+                && !it.kind.is_empty()
+                && !it.text.ends_with(':')
+                && it.exception.is_none()
+        };
         let mut new = Vec::from_iter(self.distinct(
             self.positions(self.start, is_told).filter(|it| self.usually(*it).is_empty()),
         ));
         new.sort_by_key(|it| !words::is_trouble(&self.steps[*it].text));
+        // What a worker prints next shows whether it has gone on after an error.
+        let next =
+            new.first().filter(|it| words::is_trouble(&self.steps[**it].text)).and_then(|first| {
+                let step = &self.steps[*first];
+                self.positions(*first, |it| {
+                    is_told(it) && it.slot == step.slot && it.kind != step.kind
+                })
+                .next()
+            });
+        picks.extend(next.map(|it| Pick::step(Tier::Context, it)));
         let mut tiers = [Tier::Cause, Tier::Cause, Tier::Context, Tier::Background].into_iter();
         let mut told = Vec::<&str>::new();
         for index in new {
@@ -79,9 +100,6 @@ impl<'a> Runs<'a> {
         others.retain(|it| {
             self.usually(*it).is_empty() && self.steps[*it].at <= last_time(self.usual)
         });
-        picks.extend(
-            others.first().and_then(|it| self.sequel(*it)).map(|it| Pick::step(Tier::Context, it)),
-        );
         // A worker that starts again reads much that is new, so a read counts only as the first difference.
         let is_telling = |(rank, it): &(usize, usize)| {
             *rank == 0 || self.steps[*it].is_write || self.steps[*it].request.is_none()
@@ -89,18 +107,6 @@ impl<'a> Runs<'a> {
         let tiers = [Tier::Difference, Tier::Context, Tier::Background];
         let picked = tiers.into_iter().zip(others.into_iter().enumerate().filter(is_telling));
         picks.extend(picked.map(|(tier, (_, it))| Pick { is_new: true, ..Pick::step(tier, it) }));
-    }
-
-    /// The same worker's next change to what this step has changed, such as the claim of a job that it has freed.
-    fn sequel(&self, index: usize) -> Option<usize> {
-        let step = Some(&self.steps[index]).filter(|it| it.is_change())?;
-        let is_sequel = |it: &Step| {
-            (it.slot, it.object()) == (step.slot, step.object())
-                && it.is_change()
-                && it.kind != step.kind
-                && !self.is_background(it)
-        };
-        self.positions(index + 1, is_sequel).next()
     }
 
     /// Shows the loops that go on until the end, and the write before the fault that one may wait on.
@@ -131,61 +137,28 @@ impl<'a> Runs<'a> {
         picks.extend(tiers.into_iter().zip(loops).map(|(tier, it)| Pick::counted(tier, it)));
     }
 
-    /// The requests that go on without faults, but have stopped in this run.
-    pub(super) fn stopped(&self, picks: &mut Vec<Pick<'a>>) {
-        let late =
-            halfway(self.steps[self.start].at, last_time(self.steps).min(last_time(self.usual)));
-        let is_late = |it: &Step| it.at >= late && it.is_exchange() && it.request.is_some();
-        let [own, usual] = [self.steps, self.usual].map(|steps| {
-            let mut counts = BTreeMap::<&str, usize>::new();
-            steps
-                .iter()
-                .filter(|it| is_late(it))
-                .for_each(|it| *counts.entry(&it.kind).or_default() += 1);
-            counts
-        });
-        let gone =
-            usual.into_iter().filter(|(kind, count)| *count >= LOOP && !own.contains_key(kind));
-        let gone = gone.filter_map(|(kind, _)| self.steps.iter().rposition(|it| it.kind == kind));
-        // The others usually depend on the request that fetches a job or takes a lock.
-        let rank = |it: &usize| (!self.steps[*it].is_claim(), !self.steps[*it].is_work);
-        let Some(last) = gone.min_by_key(rank) else { return };
-        let note = "the last request of this kind; without faults, they go on".to_owned();
-        picks.push(Pick::step(Tier::Decisive, last).noted(note));
-        // What still goes on shows which workers are alive.
-        let mut alive = Vec::from_iter(self.distinct(self.positions(self.start, is_late)));
-        alive.sort_by_key(|it| !self.steps[*it].is_write);
-        let first = |it: usize| {
-            self.positions(self.start, move |own| own.outcome == self.steps[it].outcome).next()
-        };
-        picks.extend(
-            alive
-                .into_iter()
-                .take(FEW)
-                .filter_map(first)
-                .map(|it| Pick::counted(Tier::Difference, it)),
-        );
-    }
-
-    /// The writes that a worker makes after the time of the fault only if there is no fault: the first,
-    /// the first that is about something that it has changed before, and the first with a value of the check.
+    /// The requests that a worker makes after the time of the fault only if there is no fault: the first, the
+    /// first write, the first write to something that it has changed before, and those of a harmed job.
     pub(super) fn undone(&self, slot: usize, before: &[usize]) -> Vec<&'a Step> {
         let Some(fault) = self.steps.get(self.start).map(|it| it.at) else { return Vec::new() };
         let done = BTreeSet::from_iter(self.steps[self.start..].iter().map(|it| &it.kind));
-        let later = || self.usual.iter().filter(|it| it.at >= fault && it.is_write);
-        let is_sent = |step: &Step, value| {
-            self.steps.iter().any(|it| it.kind == step.kind && it.mentions(value))
-        };
-        let named = self.values.iter().find_map(|value| {
-            later().find(|it| {
-                it.is_work && words::mentions(it.request(), value) && !is_sent(it, value)
-            })
+        let later = self.usual.iter().filter(|it| {
+            it.at >= fault && it.is_exchange() && it.request.is_some() && !it.is_commit()
         });
-        let undone = || later().filter(|it| it.slot == slot && !done.contains(&it.kind));
+        let is_lacking = |step: &&Step| {
+            let is_sent =
+                |id| self.steps.iter().any(|it| it.kind == step.kind && self.names(it, id));
+            step.is_change() && self.job_of(step).is_some_and(|id| !is_sent(id))
+        };
+        let of_job = later.clone().filter(is_lacking);
+        let undone = later.filter(|it| it.slot == slot && !done.contains(&it.kind));
+        let mut writes = undone.clone().filter(|it| it.is_write);
         let changes = before.iter().map(|it| &self.steps[*it]).filter(|it| it.is_change());
         let objects = Vec::from_iter(changes.map(Step::object));
-        let related = undone().find(|it| objects.contains(&it.object()));
-        let mut all = Vec::from_iter([undone().next(), related, named].into_iter().flatten());
+        let related = writes.clone().find(|it| objects.contains(&it.object()));
+        let work = of_job.clone().find(|it| it.is_work);
+        let firsts = undone.take(1).chain(writes.next()).chain(related);
+        let mut all = Vec::from_iter(firsts.chain(of_job.take(1)).chain(work));
         all.sort_by_key(|it| it.at);
         all.dedup_by_key(|it| it.at);
         all

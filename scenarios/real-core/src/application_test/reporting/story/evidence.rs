@@ -2,11 +2,15 @@
 //!
 //! A remark states only what the runs show. It does not guess at the cause.
 
+use super::ids::Ids;
+use super::record::Nodes;
 use super::steps::{Role, Step};
-use super::words;
-use crate::application_test::description::application::Application;
-use crate::application_test::running::{Case, History};
+use super::trail::Trail;
+use crate::application_test::observation::{Focus, Operation};
+use crate::application_test::running::Fault;
+use locklab_protocols::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 /// A request that always has the same kind of reply, and occurs this often, may be a heartbeat.
 const BACKGROUND: usize = 20;
@@ -23,20 +27,33 @@ pub(super) enum Tier {
     /// It is shown even if there is no room.
     Fault,
     Decisive,
+    /// What has happened to the harmed data, and what is missing.
+    Data,
     Cause,
     Difference,
     Context,
     Background,
 }
 
+/// A step of the run without faults that this run lacks.
+#[derive(Clone, Copy)]
+pub(super) enum Absence<'a> {
+    Once(&'a Step),
+    /// `last` is its last time in this run.
+    Periodic {
+        step: &'a Step,
+        period: Duration,
+        last: Option<Time>,
+    },
+}
+
 /// A step that is worth showing.
 pub(super) struct Pick<'a> {
     pub(super) tier: Tier,
     pub(super) index: usize,
-    /// Why it is decisive.
+    /// Why it matters.
     pub(super) note: Option<String>,
-    /// What the worker does after this step in the run without faults, and never does in this one.
-    pub(super) missing: Option<&'a Step>,
+    pub(super) absence: Option<Absence<'a>>,
     /// Whether to say how often it recurs.
     pub(super) is_counted: bool,
     /// Whether to say that the run without faults has no such step.
@@ -51,7 +68,7 @@ impl Pick<'_> {
             tier,
             index,
             note: None,
-            missing: None,
+            absence: None,
             is_counted: false,
             is_new: false,
             connection: None,
@@ -74,14 +91,16 @@ impl Pick<'_> {
 
 /// A run, and the same case without faults.
 pub(super) struct Runs<'a> {
-    pub(super) application: &'a Application,
-    case: &'a Case,
+    pub(super) nodes: &'a Nodes,
+    pub(super) faults: &'a [Fault],
     pub(super) steps: &'a [Step],
     pub(super) usual: &'a [Step],
     /// False if the case has no faults, or its run without them has failed.
     pub(super) is_compared: bool,
-    /// The words of the check's message that may identify a job.
-    pub(super) values: Vec<&'a str>,
+    /// The message of the check.
+    pub(super) reason: &'a str,
+    pub(super) ids: Ids<'a>,
+    pub(super) trail: Trail,
     /// The position of the first fault.
     pub(super) start: usize,
     /// The kinds of request that either run has seen denied.
@@ -92,8 +111,8 @@ pub(super) struct Runs<'a> {
 
 impl<'a> Runs<'a> {
     pub(super) fn new(
-        application: &'a Application,
-        case: &'a Case,
+        nodes: &'a Nodes,
+        faults: &'a [Fault],
         (steps, usual): (&'a [Step], Option<&'a [Step]>),
         reason: &'a str,
     ) -> Self {
@@ -109,8 +128,21 @@ impl<'a> Runs<'a> {
             all
         });
         let start = steps.iter().position(|it| it.role == Role::Fault).unwrap_or(0);
-        let values = words::values(reason);
-        Self { application, case, steps, usual, is_compared, values, start, denied, outcomes }
+        let ids = Ids::learn([steps, usual]);
+        let trail = Trail::default();
+        Self {
+            nodes,
+            faults,
+            steps,
+            usual,
+            is_compared,
+            reason,
+            ids,
+            trail,
+            start,
+            denied,
+            outcomes,
+        }
     }
 
     /// Whether a write succeeded where others of its kind can be denied, as at a lock or a queue.
@@ -128,17 +160,6 @@ impl<'a> Runs<'a> {
         most >= BACKGROUND && most > 2 * work.unwrap_or(0)
     }
 
-    /// The values in the check's message that name something in a message.
-    pub(super) fn identifiers(&self) -> Vec<&'a str> {
-        let is_sent = |value: &str| {
-            self.steps.iter().chain(self.usual).any(|it| it.is_work && it.mentions(value))
-        };
-        let is_name = |value: &str| {
-            words::is_identifier(value) && self.application.workers.iter().all(|it| it.0 != value)
-        };
-        self.values.iter().copied().filter(|it| is_name(it) && is_sent(it)).collect()
-    }
-
     pub(super) fn positions(
         &self,
         from: usize,
@@ -154,49 +175,46 @@ impl<'a> Runs<'a> {
     }
 
     /// The steps that are worth showing, most important first.
-    pub(super) fn picks(&self, history: &History) -> Vec<Pick<'a>> {
+    pub(super) fn picks(mut self, operations: &[Operation], focus: &Focus) -> Vec<Pick<'a>> {
         let faults = self.positions(0, |it| {
             it.role == Role::Fault
                 || it.has_fault()
                 || it.role == Role::Event && it.text.starts_with("fails")
         });
         let mut picks = Vec::from_iter(faults.map(|it| Pick::step(Tier::Fault, it)));
-        self.session_locks(history, &mut picks);
-        // The two sides of a race explain it, and the harm that follows is that of any other run.
-        if self.case.faults.iter().filter(|it| it.is_race).any(|it| self.race(it, &mut picks)) {
-            self.named(true, &mut picks);
-            picks.sort_by_key(|it| it.tier);
-            return picks;
-        }
-        let has_duplicate = self.harm(&mut picks);
-        self.named(has_duplicate, &mut picks);
-        self.events(&mut picks);
+        self.session_locks(operations, focus, &mut picks);
+        let race =
+            self.faults.iter().filter(|it| it.is_race).find_map(|it| self.race(it, &mut picks));
+        let duplicates = self.duplicates();
+        let pair = duplicates.iter().flat_map(|it| &it.0[..2]).copied();
+        let harm = Vec::from_iter(pair.chain(race));
+        self.follow(&harm);
+        self.data(&harm, &mut picks);
+        self.exceptions(&mut picks);
         if self.is_compared {
             self.output(&mut picks);
-            self.differences(has_duplicate, &mut picks);
-            if !has_duplicate {
-                self.stopped(&mut picks);
+        }
+        // The two sides of a race explain it, and the harm that follows is that of any other run.
+        if race.is_none() {
+            let has_duplicate = duplicates.is_some();
+            duplicates.into_iter().for_each(|it| self.harm(it, &mut picks));
+            self.events(&mut picks);
+            if self.is_compared {
+                self.differences(has_duplicate, &mut picks);
             }
+            match (has_duplicate, self.is_compared) {
+                (true, _) => {}
+                (false, true) => self.stopped(&mut picks),
+                (false, false) => self.ending(&mut picks),
+            }
+            self.surroundings(has_duplicate, &mut picks);
+            self.reactions(&mut picks);
         }
-        self.surroundings(has_duplicate, &mut picks);
-        self.reactions(&mut picks);
-        self.repetitions(&mut picks);
-        if !self.is_compared && !has_duplicate {
-            self.ending(&mut picks);
-        }
+        picks.retain(|it| {
+            it.tier < Tier::Difference || it.is_new || !self.is_bystander(&self.steps[it.index])
+        });
         picks.sort_by_key(|it| it.tier);
         picks
-    }
-
-    /// The steps with an identifier from the check's message.
-    fn named(&self, has_duplicate: bool, picks: &mut Vec<Pick<'a>>) {
-        let Some(&value) = self.identifiers().first() else { return };
-        picks.extend(self.mentions(0, value).into_iter().map(|it| Pick::step(Tier::Cause, it)));
-        let last = self.positions(0, |it| it.is_exchange() && it.mentions(value)).next_back();
-        let note = format!("the last message with `{value}`, which the check names");
-        picks.extend(
-            last.filter(|_| !has_duplicate).map(|it| Pick::step(Tier::Decisive, it).noted(note)),
-        );
     }
 
     /// The first start, end or election of each kind and node after the first fault.
@@ -205,8 +223,7 @@ impl<'a> Runs<'a> {
         for index in self.positions(self.start, |it| it.role == Role::Event) {
             let step = &self.steps[index];
             // The last output of a worker, which follows a colon, may differ at each end.
-            if !self.case.faults.is_empty() && seen.insert((step.slot, step.text.split(':').next()))
-            {
+            if !self.faults.is_empty() && seen.insert((step.slot, step.text.split(':').next())) {
                 picks.push(Pick::counted(Tier::Cause, index));
                 // A worker may have ended before the fault.
                 let previous = self.steps[..index].iter().rposition(|it| {
@@ -223,29 +240,28 @@ impl<'a> Runs<'a> {
 
     /// What the worker of each fault did just before and after it, and what it left undone.
     fn surroundings(&self, has_duplicate: bool, picks: &mut Vec<Pick<'a>>) {
-        for (number, fault) in self.case.faults.iter().enumerate() {
-            let slot = self.application.slot(fault.worker);
+        for (number, fault) in self.faults.iter().enumerate() {
+            let slot = self.nodes.slot(fault.worker);
             let position = self.steps.partition_point(|it| it.at < fault.start());
             let is_own = |it: &usize| self.steps[*it].slot == slot && self.steps[*it].is_exchange();
             let before =
                 Vec::from_iter(self.distinct((0..position).rev().filter(is_own)).take(RECENT));
             let tier = if has_duplicate { Tier::Background } else { Tier::Context };
             let is_grant = |it: &usize| self.is_grant(&self.steps[*it]);
-            picks.extend(before.iter().copied().find(is_grant).map(|it| Pick::step(tier, it)));
-            let last =
-                before.iter().filter(|it| !has_duplicate && !self.steps[**it].object().is_empty());
+            let grant = before.iter().copied().find(is_grant);
+            picks.extend(grant.map(|it| Pick::step(tier, it)));
+            if has_duplicate {
+                continue;
+            }
+            let lock = before.iter().copied().filter(is_grant).find(|it| self.steps[*it].is_lock());
+            lock.into_iter().for_each(|it| self.takeover(it, picks));
+            let last = before.iter().filter(|it| !self.steps[**it].object().is_empty());
             picks.extend(last.take(FEW).map(|it| Pick::step(tier, *it)));
-            let is_acquired = |it: &usize| is_grant(it) && self.steps[*it].is_claim();
-            let next = (position..self.steps.len()).filter(is_own).find(is_acquired);
-            picks
-                .extend(next.filter(|_| !has_duplicate).map(|it| Pick::step(Tier::Background, it)));
             let line = self.positions(position, |it| it.role == Role::Fault).next();
-            if let Some(line) = line.filter(|_| number == 0 && !has_duplicate) {
-                let missing = self.undone(slot, &before).into_iter();
-                picks.extend(
-                    missing
-                        .map(|it| Pick { missing: Some(it), ..Pick::step(Tier::Difference, line) }),
-                );
+            if let Some(line) = line.filter(|_| number == 0) {
+                let undone = self.undone(slot, &before).into_iter().map(Absence::Once);
+                let pick = |it| Pick { absence: Some(it), ..Pick::step(Tier::Difference, line) };
+                picks.extend(undone.map(pick));
             }
         }
     }
@@ -266,18 +282,6 @@ impl<'a> Runs<'a> {
             picks.extend(
                 self.positions(index, is_reaction).next().map(|it| Pick::step(Tier::Context, it)),
             );
-        }
-    }
-
-    /// The next request of the same kind after a write whose reply was lost. It may repeat that write.
-    fn repetitions(&self, picks: &mut Vec<Pick<'a>>) {
-        let is_lost = |it: &Step| {
-            it.is_write && it.reply.as_ref().is_some_and(|reply| reply.arrived.is_none())
-        };
-        for index in self.positions(0, is_lost) {
-            let lost = &self.steps[index];
-            let next = self.positions(index + 1, |it| it.kind == lost.kind).next();
-            picks.extend(next.map(|it| Pick::step(Tier::Cause, it)));
         }
     }
 

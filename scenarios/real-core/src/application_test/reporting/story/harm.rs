@@ -3,6 +3,7 @@
 use super::evidence::{Pick, Runs, Tier};
 use super::steps::{Role, Step};
 use super::words;
+use crate::application_test::observation::Party;
 use crate::campaign::fault::seconds;
 use locklab_protocols::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,18 +12,16 @@ use std::time::Duration;
 /// How many of a worker's steps before its duplicate are shown.
 const MAX_CAUSES: usize = 4;
 
-/// How many kinds of step with the identifier of a job are shown.
-const MAX_MENTIONS: usize = 6;
-
 /// The work of a run that may have taken effect, by its kind and a key.
 fn work_by<'a>(
     steps: &'a [Step],
     key: impl Fn(&'a Step) -> Option<&'a str>,
 ) -> BTreeMap<(&'a str, &'a str), Vec<usize>> {
     let mut groups = BTreeMap::<_, Vec<_>>::new();
-    for (index, step) in steps.iter().enumerate().filter(|(_, it)| it.is_work && !it.is_denied) {
-        let has_arrived = step.request.as_ref().is_some_and(|it| it.arrived.is_some());
-        if let Some(key) = key(step).filter(|_| has_arrived) {
+    for (index, step) in
+        steps.iter().enumerate().filter(|(_, it)| it.is_work && it.may_be_harmful())
+    {
+        if let Some(key) = key(step).filter(|_| step.request.is_some()) {
             groups.entry((&*step.kind, key)).or_default().push(index);
         }
     }
@@ -32,8 +31,8 @@ fn work_by<'a>(
 impl<'a> Runs<'a> {
     /// The requests that did the same work, and the value of the check that they share, if any. Without
     /// faults, none may repeat in that way.
-    fn duplicates(&self) -> Option<(Vec<usize>, Option<&'a str>)> {
-        let by_value = self.values.iter().find_map(|value| {
+    pub(super) fn duplicates(&self) -> Option<(Vec<usize>, Option<&'a str>)> {
+        let by_value = words::values(self.reason).into_iter().find_map(|value| {
             let key = |it: &Step| words::mentions(it.request(), value).then_some("");
             let (usual, groups) = (work_by(self.usual, key), work_by(self.steps, key));
             let twice = groups.into_iter().filter(|(key, all)| {
@@ -45,7 +44,7 @@ impl<'a> Runs<'a> {
                         None => !self.is_compared && self.is_job(all[0]),
                     }
             });
-            Some((twice.map(|it| it.1).min_by_key(|it| it[1])?, Some(*value)))
+            Some((twice.map(|it| it.1).min_by_key(|it| it[1])?, Some(value)))
         });
         by_value.or_else(|| {
             let [usual, groups] =
@@ -67,14 +66,17 @@ impl<'a> Runs<'a> {
             let twice =
                 groups.iter().filter(|((kind, _), all)| all.len() > 1 && is_new(kind, all[0]));
             let earliest = twice.map(|it| it.1).min_by_key(|it| it[1]);
-            Some((earliest.filter(|_| self.identifiers().is_empty())?.clone(), None))
+            Some((
+                earliest.filter(|_| !self.named().is_some_and(words::is_identifier))?.clone(),
+                None,
+            ))
         })
     }
 
     /// Whether repeating a request can do harm. Much of what a program sends when it connects cannot.
     fn is_job(&self, index: usize) -> bool {
         let step = &self.steps[index];
-        matches!(step.role, Role::Exchange(peer) if !self.application.is_fallible_server(peer))
+        step.operation.as_ref().is_some_and(|it| it.route.party != Party::Server)
             || step.is_cumulative()
     }
 
@@ -91,9 +93,8 @@ impl<'a> Runs<'a> {
         cycle.filter(|it| is_cause(&self.steps[*it])).collect()
     }
 
-    /// Shows the first two duplicates, and the grants and reads that led to them. Returns false if there are none.
-    pub(super) fn harm(&self, picks: &mut Vec<Pick<'a>>) -> bool {
-        let Some((all, value)) = self.duplicates() else { return false };
+    /// Shows the first two duplicates, and the grants and reads that led to them.
+    pub(super) fn harm(&self, (all, value): (Vec<usize>, Option<&str>), picks: &mut Vec<Pick<'a>>) {
         let pair = [all[0], all[1]];
         let more = if all.len() > 2 { format!(", of {} in all", all.len()) } else { String::new() };
         let usual = if self.is_compared { "; without faults, there is no second" } else { "" };
@@ -108,13 +109,8 @@ impl<'a> Runs<'a> {
             ],
         };
         picks.extend(Pick::pair(pair, notes));
-        // A request that one worker repeats to another does its harm in what the other then sends.
-        let effects =
-            value.filter(|it| words::is_identifier(it)).map(|it| self.mentions(pair[1], it));
-        let effects = effects.into_iter().flatten().filter(|it| self.steps[*it].is_work);
-        picks.extend(effects.map(|it| Pick::step(Tier::Cause, it)));
         let causes = pair.map(|it| self.causes(it));
-        if !self.follow_job(pair, picks) {
+        if !self.deliveries(picks) {
             self.grants(&causes, picks);
         }
         for (work, causes) in pair.into_iter().zip(&causes) {
@@ -129,29 +125,17 @@ impl<'a> Runs<'a> {
                 .filter(|it| !self.is_background(&self.steps[*it]) && !self.steps[*it].is_commit());
             picks.extend(others.take(MAX_CAUSES).map(|it| Pick::step(Tier::Context, it)));
             // What follows a piece of work is its commit, its acknowledgement or the release of its lock.
-            let next = self.neighbour(work, work + 1..self.steps.len());
-            let is_routine = |it: &usize| {
-                causes.iter().any(|own| {
-                    self.steps[*own].kind == self.steps[*it].kind
-                        && !self.steps[*it].object().is_empty()
-                        && !self.steps[*it].is_write
-                })
+            let step = &self.steps[work];
+            let is_next = |it: &Step| {
+                it.slot == step.slot
+                    && it.kind != step.kind
+                    && it.is_exchange()
+                    && !self.is_background(it)
             };
-            picks.extend(next.filter(|it| !is_routine(it)).map(|it| Pick::step(Tier::Context, it)));
+            let next = self.positions(work + 1, is_next).next();
+            let next = next.filter(|it| self.steps[*it].is_write || self.steps[*it].is_commit());
+            picks.extend(next.map(|it| Pick::step(Tier::Context, it)));
         }
-        true
-    }
-
-    /// The first of these steps that is another kind of exchange of the same worker, and no heartbeat.
-    fn neighbour(&self, work: usize, mut others: impl Iterator<Item = usize>) -> Option<usize> {
-        let work = &self.steps[work];
-        others.find(|it| {
-            let step = &self.steps[*it];
-            step.slot == work.slot
-                && step.kind != work.kind
-                && step.is_exchange()
-                && !self.is_background(step)
-        })
     }
 
     /// Shows the last grant before each duplicate, and marks them if they are for the same thing.
@@ -174,28 +158,30 @@ impl<'a> Runs<'a> {
             let gap = seconds(self.steps[b].at.since(self.steps[a].at));
             let mut notes =
                 ["the first grant".to_owned(), format!("the second grant, {gap} after the first")];
-            let granted = self.steps[b].reply.as_ref().map_or(self.steps[b].at, |it| it.sent);
-            if let Some((length, end)) = self.lease(a, granted) {
-                let verb = if end <= granted { "expired at" } else { "should last until" };
+            if let Some((length, end)) = self.lease(a, self.steps[b].end()) {
+                let verb = self.expiry(end, b);
                 notes[0] += &format!(", with a lease of {}", seconds(length));
                 notes[1] += &format!(", whose lease {verb} {end}");
             }
             picks.extend(Pick::pair([a, b], notes));
+            self.release([a, b], picks);
         }
         picks.extend(
             first.first().into_iter().chain(second.first()).map(|it| Pick::step(Tier::Cause, *it)),
         );
     }
 
+    /// How the end of a lease relates to a later grant.
+    pub(super) fn expiry(&self, end: Time, grant: usize) -> &'static str {
+        if end <= self.steps[grant].end() { "expired at" } else { "should last until" }
+    }
+
     /// The length and the end of the lease that a grant has asked for. They are unknown if its request has
     /// several durations, or if its worker may have renewed or released it before `until`.
-    fn lease(&self, grant: usize, until: Time) -> Option<(Duration, Time)> {
+    pub(super) fn lease(&self, grant: usize, until: Time) -> Option<(Duration, Time)> {
         let step = &self.steps[grant];
         let [length] = *step.leases() else { return None };
-        let service = |it: &Step| match it.role {
-            Role::Exchange(peer) => Some(self.application.service_of(peer)),
-            _ => None,
-        };
+        let service = |it: &Step| it.operation.as_ref().map(|it| it.route.service);
         let end = step.request.as_ref()?.arrived? + length;
         let may_alter = |it: &Step| {
             (it.slot, service(it)) == (step.slot, service(step))
@@ -206,48 +192,20 @@ impl<'a> Runs<'a> {
         (!later.any(may_alter)).then_some((length, end))
     }
 
-    /// Shows the history of an identifier that a request next to each duplicate has, such as an
-    /// acknowledgement. Returns false unless one was delivered more than once.
-    fn follow_job(&self, pair: [usize; 2], picks: &mut Vec<Pick<'a>>) -> bool {
-        let [first, second] = pair.map(|work| {
-            let near = [
-                self.neighbour(work, (0..work).rev()),
-                self.neighbour(work, work + 1..self.steps.len()),
-            ];
-            let words =
-                near.into_iter().flatten().flat_map(|it| words::tokens(self.steps[it].request()));
-            BTreeSet::from_iter(words.filter(|it| words::is_identifier(it)))
-        });
-        let deliveries = |job: &str| {
+    /// Marks the first two deliveries of a harmed job. Returns false unless one was delivered more than once.
+    fn deliveries(&self, picks: &mut Vec<Pick<'a>>) -> bool {
+        let mut jobs = self.trail.own.iter().filter_map(|job| {
             let is_delivery = |it: &Step| {
-                self.is_grant(it)
-                    && words::mentions(it.reply(), job)
-                    && !words::mentions(it.request(), job)
+                self.is_grant(it) && self.names(it, job) && !words::mentions(it.request(), job)
             };
-            Vec::from_iter(self.positions(0, is_delivery))
-        };
-        let mut jobs = first.intersection(&second).map(|job| (*job, deliveries(job)));
-        let Some((job, all)) = jobs.find(|(_, all)| all.len() > 1) else { return false };
+            let mut all = self.positions(0, is_delivery);
+            Some((job, [all.next()?, all.next()?]))
+        });
+        let Some((job, pair)) = jobs.next() else { return false };
         let name = words::shorten(job, 40, &[]);
         let notes = [format!("`{name}` is delivered"), format!("`{name}` is delivered again")];
-        picks.extend(Pick::pair([all[0], all[1]], notes));
-        picks.extend(self.mentions(0, job).into_iter().map(|it| Pick::step(Tier::Cause, it)));
+        picks.extend(Pick::pair(pair, notes));
+        self.release(pair, picks);
         true
-    }
-
-    /// The first step of each kind that has a value, from a position on.
-    pub(super) fn mentions(&self, from: usize, value: &str) -> Vec<usize> {
-        let mut seen = BTreeSet::new();
-        let is_new = |(_, it): &(usize, &'a Step)| {
-            !it.kind.is_empty() && it.mentions(value) && seen.insert(&it.kind)
-        };
-        self.steps
-            .iter()
-            .enumerate()
-            .skip(from)
-            .filter(is_new)
-            .map(|it| it.0)
-            .take(MAX_MENTIONS)
-            .collect()
     }
 }

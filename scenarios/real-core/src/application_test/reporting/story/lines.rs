@@ -1,20 +1,28 @@
 //! Writes the chosen steps of a run as a story, and all of them as a trace.
 
-use super::evidence::{Pick, Tier};
+use super::evidence::{Absence, Pick, Tier};
+use super::record::Nodes;
 use super::steps::{Part, Role, Step};
-use super::words;
+use super::{statements, words};
 use crate::application_test::description::application::Application;
 use crate::application_test::running::{Entry, History};
+use crate::campaign::fault::seconds;
 use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::{StoryLine, StoryLineKind};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// The lines of a story, without the result of the check.
-const MAX_LINES: usize = 24;
+/// The lines of a story, without the result of the check. Context is added only to a short one.
+const MAX_LINES: usize = 40;
+const SHORT: usize = 20;
 
-/// The characters of a request, of a reply and of a line of output.
-const LENGTHS: (usize, usize, usize) = (110, 70, 150);
+/// The most characters of a command that writes, of any other text, and of all the SQL of one request.
+const WRITE: usize = 300;
+const TEXT: usize = 150;
+const SQL: usize = 2400;
+
+/// The most commands of one request.
+const MAX_COMMANDS: usize = 12;
 
 const NEW: &str = "not seen without faults";
 
@@ -48,18 +56,20 @@ pub(crate) fn trace(application: &Application, history: &History) -> Vec<StoryLi
 
 /// The story with as many of `picks` as fit.
 pub(super) fn fit(
-    application: &Application,
+    nodes: &Nodes,
     steps: &[Step],
     picks: &[Pick<'_>],
     (preface, reason): (Option<StoryLine>, &str),
 ) -> Vec<StoryLine> {
     let values = words::values(reason).into_iter().filter(|it| words::is_identifier(it)).collect();
-    let (writer, mut chosen) = (Writer { application, steps, values }, Vec::new());
+    let (writer, mut chosen) = (Writer { nodes, steps, values }, Vec::new());
     for pick in picks {
         chosen.push(pick);
-        if pick.tier != Tier::Fault
-            && writer.story(&chosen).len() + preface.iter().len() > MAX_LINES
-        {
+        let room = if pick.tier < Tier::Context { MAX_LINES } else { SHORT };
+        // A step that is shown anyway only gains a count or a label.
+        let is_shown = chosen.iter().filter(|it| it.index == pick.index).count() > 1;
+        let room = if is_shown { MAX_LINES } else { room };
+        if pick.tier != Tier::Fault && writer.story(&chosen).len() + preface.iter().len() > room {
             chosen.pop();
         }
     }
@@ -67,7 +77,7 @@ pub(super) fn fit(
 }
 
 struct Writer<'a> {
-    application: &'a Application,
+    nodes: &'a Nodes,
     steps: &'a [Step],
     values: Vec<&'a str>,
 }
@@ -97,21 +107,77 @@ impl Writer<'_> {
             let at = lines.last().map_or(step.at.0, |it| it.at);
             let remark =
                 |at, text| StoryLine { at, node: String::new(), kind: StoryLineKind::Detail, text };
-            let note = picks.clone().find_map(|it| it.note.as_ref());
-            lines.extend(note.map(|note| remark(at, format!("(^ decisive: {note})"))));
-            // These follow the message that the fault has met.
-            lines.extend(picks.filter_map(|it| Some(remark(at + 3, self.missing(it.missing?)))));
+            let stack = step.exception.as_ref().map(|it| format!("(^ raised at {})", it.stack()));
+            let note = picks.clone().find_map(|it| {
+                let is_decisive = it.tier == Tier::Decisive && step.may_be_harmful();
+                Some(format!(
+                    "(^ {}{})",
+                    if is_decisive { "decisive: " } else { "" },
+                    it.note.as_ref()?
+                ))
+            });
+            lines.extend(note.into_iter().chain(stack).map(|text| remark(at, text)));
+            lines.extend(picks.filter_map(|it| {
+                let (at, text) = self.absence(it.absence?, at);
+                Some(remark(at, text))
+            }));
             blocks.extend(lines.into_iter().map(|line| (index, line)));
         }
         blocks.sort_by_key(|(index, line)| (line.at, *index));
         blocks.into_iter().map(|it| it.1).collect()
     }
 
-    fn missing(&self, step: &Step) -> String {
-        let Role::Exchange(peer) = step.role else { return String::new() };
-        let [worker, peer] = [step.slot, peer].map(|it| self.application.node_name(it));
-        let request = words::shorten(step.request(), LENGTHS.0, &self.values);
-        format!("(only without faults: at {}, {worker} sends {peer} {request})", step.at)
+    /// The time and the text of the remark on a step that only the run without faults has.
+    fn absence(&self, absence: Absence<'_>, fault: u64) -> (u64, String) {
+        let (Absence::Once(step) | Absence::Periodic { step, .. }) = absence;
+        let peer = if let Role::Exchange(peer) = step.role { self.nodes.name(peer) } else { "" };
+        let request = words::shorten(&self.request(step), WRITE, &self.values);
+        let sends = format!("{} sends {peer} {request}", self.nodes.name(step.slot));
+        let Absence::Periodic { period, last, .. } = absence else {
+            let reply = words::shorten(step.reply(), TEXT, &self.values);
+            let reply = if reply.is_empty() { reply } else { format!(" => {reply}") };
+            // It follows the message that the fault has met.
+            return (fault + 3, format!("(only without faults: at {}, {sends}{reply})", step.at));
+        };
+        let since = last.map_or("from this run".to_owned(), |it| format!("after {it}"));
+        let end = self.steps.iter().map(|it| it.end().0).max().unwrap_or(fault);
+        let period = seconds(period);
+        (end + 3, format!("(missing {since}: every {period} without faults, {sends})"))
+    }
+
+    /// A request with every statement and command that it has.
+    fn request(&self, step: &Step) -> String {
+        let sql = Vec::from_iter(step.statements().map(statements::write)).join("; ");
+        if sql.len() > SQL {
+            return words::shorten(&sql, SQL, &self.values);
+        } else if !sql.is_empty() {
+            return sql;
+        }
+        let length = if step.is_write { WRITE } else { TEXT };
+        match step.requests.len() {
+            2..=MAX_COMMANDS => {
+                let commands = step.request().splitn(step.requests.len(), "; ");
+                Vec::from_iter(commands.map(|it| words::shorten(it, length, &self.values)))
+                    .join("; ")
+            }
+            count => words::shorten(step.request(), length * count.min(3), &self.values),
+        }
+    }
+
+    /// Refers to an earlier line instead of repeating a long statement.
+    fn request_once(&self, index: usize, shown: &BTreeSet<usize>) -> String {
+        let step = &self.steps[index];
+        let text = self.request(step);
+        let is_same = |it: &&Step| {
+            it.statements().map(|it| &it.text).eq(step.statements().map(|it| &it.text))
+        };
+        let is_long = step.statements().any(|it| it.text.len() > WRITE) && text.len() > WRITE;
+        let mut earlier = shown.range(..index).map(|it| &self.steps[*it]);
+        let Some(first) = earlier.find(is_same).filter(|_| is_long) else { return text };
+        let values = step.statements().flat_map(|it| &it.parameters);
+        let values = Vec::from_iter(values.map(|it| statements::literal(it))).join(", ");
+        let values = if values.is_empty() { values } else { format!(", with {values}") };
+        format!("{} (as at {}{values})", words::shorten(&text, 60, &[]), first.at)
     }
 
     /// How often a step recurs before it is shown again.
@@ -134,10 +200,10 @@ impl Writer<'_> {
         let line = |at: Time, kind, text: String, notes: &[Option<String>]| {
             let notes = Vec::from_iter(notes.iter().flatten().map(|it| &**it)).join("; ");
             let text = if notes.is_empty() { text } else { format!("{text}  ({notes})") };
-            StoryLine { at: at.0, node: self.application.node_name(step.slot), kind, text }
+            StoryLine { at: at.0, node: self.nodes.name(step.slot).to_owned(), kind, text }
         };
         let peer = match step.role {
-            Role::Exchange(peer) => self.application.node_name(peer),
+            Role::Exchange(peer) => self.nodes.name(peer),
             Role::Fault => {
                 return vec![line(step.at, StoryLineKind::Fault, step.text.clone(), &[])];
             }
@@ -145,21 +211,25 @@ impl Writer<'_> {
                 let text =
                     match step.text.split_once(": ").filter(|_| step.text.starts_with("ends")) {
                         Some((end, words)) => {
-                            format!("{end}: {}", words::shorten(words, LENGTHS.2, &self.values))
+                            format!("{end}: {}", words::shorten(words, TEXT, &self.values))
                         }
                         None => step.text.clone(),
                     };
                 return vec![line(step.at, StoryLineKind::Call, text, &[repeats])];
             }
             Role::Output => {
-                let text =
-                    format!("output: {}", words::shorten(&step.text, LENGTHS.2, &self.values));
+                let text = match &step.exception {
+                    Some(it) => {
+                        format!("output: {} {}", step.text, it.message).trim_end().to_owned()
+                    }
+                    None => format!("output: {}", words::shorten(&step.text, WRITE, &self.values)),
+                };
                 return vec![line(step.at, StoryLineKind::Detail, text, &[repeats])];
             }
         };
-        let asked = words::shorten(step.request(), LENGTHS.0, &self.values);
-        let length = if step.request.is_some() { LENGTHS.1 } else { LENGTHS.2 };
-        let answer = words::shorten(step.reply(), length, &self.values);
+        let asked = self.request_once(index, shown);
+        let answer = words::shorten(step.reply(), TEXT, &self.values);
+        let repeats = step.is_abandoned.then(|| "not committed".to_owned()).or(repeats);
         let detail = |at, text, notes: &[_]| line(at, StoryLineKind::Detail, text, notes);
         let request =
             |it: &Part, notes: &[_]| detail(it.sent, format!("-> {peer}  {asked}"), notes);

@@ -2,8 +2,9 @@
 
 use super::evidence::{FEW, Pick, Runs, Tier};
 use super::steps::Step;
-use crate::application_test::observation::{Anomaly, Operation, anomalies};
-use crate::application_test::running::{Fault, History};
+use super::words;
+use crate::application_test::observation::{Anomaly, Effect, Focus, Operation, anomalies};
+use crate::application_test::running::Fault;
 
 /// How many requests of each side of a race are shown.
 const MAX_REQUESTS: usize = 7;
@@ -45,16 +46,13 @@ impl<'a> Runs<'a> {
         self.positions(refused + 1, is_own).take(FEW).collect()
     }
 
-    /// Shows the request that a race holds back, and the rival that uses its data meanwhile. Returns false if there is none.
-    pub(super) fn race(&self, fault: &Fault, picks: &mut Vec<Pick<'a>>) -> bool {
+    /// Shows the request that a race holds back, and the rival that uses its data meanwhile. Returns the first, if there is a rival.
+    pub(super) fn race(&self, fault: &Fault, picks: &mut Vec<Pick<'a>>) -> Option<usize> {
         let is_held = |it: &Step| {
             it.request.as_ref().is_some_and(|it| it.has_fault && it.sent.0 == fault.sent_ns)
         };
-        let Some((held, own)) =
-            self.positions(0, is_held).find_map(|it| Some((it, self.operation(it)?)))
-        else {
-            return false;
-        };
+        let (held, own) =
+            self.positions(0, is_held).find_map(|it| Some((it, self.operation(it)?)))?;
         let mut ours = self.side(held, own, true);
         // A request to another service relies on what its worker has read elsewhere.
         let is_read = |it: &usize| {
@@ -73,13 +71,14 @@ impl<'a> Runs<'a> {
         let conflicts = rivals.flat_map(|(index, theirs)| {
             ours.iter().filter_map(move |it| {
                 let earlier = self.operation(*it)?;
-                let is_twin = theirs.repeats_read(earlier);
+                let is_twin = theirs.repeats_read(earlier) && theirs.route.role == own.route.role;
                 let shared = earlier.shared_with(theirs)?;
                 Some((
                     (
                         !is_twin,
                         theirs.is_denied(),
                         theirs.request.is_claim,
+                        theirs.effect != Effect::Change || self.steps[index].is_announcement(),
                         std::cmp::Reverse(index),
                     ),
                     theirs,
@@ -87,11 +86,8 @@ impl<'a> Runs<'a> {
                 ))
             })
         });
-        let Some(((.., std::cmp::Reverse(rival)), theirs, shared)) =
-            conflicts.min_by_key(|it| it.0)
-        else {
-            return false;
-        };
+        let ((.., std::cmp::Reverse(rival)), theirs, shared) = conflicts.min_by_key(|it| it.0)?;
+        let shared = words::shorten(shared, 60, &[]);
         let notes = [
             match self.steps[held].reply {
                 Some(_) => "the request of connection A takes effect only now".to_owned(),
@@ -107,13 +103,17 @@ impl<'a> Runs<'a> {
                     .map(|it| Pick { connection: Some(label), ..Pick::step(Tier::Decisive, it) }),
             );
         }
-        true
+        Some(held)
     }
 
     /// Shows the first lock of a session that has two holders, or whose release is refused.
-    pub(super) fn session_locks(&self, history: &History, picks: &mut Vec<Pick<'a>>) {
-        let operations = history.operations();
-        let (pair, notes) = match anomalies(operations, |it| history.focus.covers(it)).first() {
+    pub(super) fn session_locks(
+        &self,
+        operations: &[Operation],
+        focus: &Focus,
+        picks: &mut Vec<Pick<'a>>,
+    ) {
+        let (pair, notes) = match anomalies(operations, |it| focus.covers(it)).first() {
             Some(&Anomaly::TwoHolders(first, second)) => (
                 [first, second],
                 [
@@ -136,6 +136,9 @@ impl<'a> Runs<'a> {
         };
         if let [Some(first), Some(second)] = pair.map(position) {
             picks.extend(Pick::pair([first, second], notes.map(str::to_owned)));
+            if self.is_grant(&self.steps[second]) && self.steps[second].is_claim() {
+                self.release([first, second], picks);
+            }
         }
     }
 }

@@ -28,7 +28,7 @@ pub(super) fn tokens(text: &str) -> impl Iterator<Item = &str> {
     all.map(|it| it.trim_matches(['.', '-'])).filter(|it| !it.is_empty())
 }
 
-fn has_digit(word: &str) -> bool {
+pub(super) fn has_digit(word: &str) -> bool {
     test_unmasked(word, |word| word.contains(|it: char| it.is_ascii_digit()))
 }
 
@@ -47,6 +47,19 @@ pub(super) fn values(reason: &str) -> Vec<&str> {
         tokens(reason).filter(is_value).partition(|it| has_digit(it));
     values.extend(other);
     values
+}
+
+/// The words of a check's message that may be the id of a job, best first. A number that is not
+/// quoted or assigned may be a count, so it comes with the word before it, which its message must have too.
+pub(super) fn ids(reason: &str) -> Vec<(&str, &str)> {
+    let assigned = reason.split_once(" = ").map(|it| it.1);
+    let stated = assigned.into_iter().chain(reason.split(['`', '\'', '"']).skip(1).step_by(2));
+    let is_number = |word: &str| word.bytes().all(|it| it.is_ascii_digit());
+    let stated = stated.filter_map(|it| tokens(it).find(|it| is_number(it)));
+    let all = Vec::from_iter(tokens(reason));
+    let labelled = all.windows(2).filter(|it| it[0].len() > 3 && is_number(it[1]));
+    let certain = all.iter().copied().filter(|it| is_identifier(it)).chain(stated);
+    certain.map(|it| (it, "")).chain(labelled.map(|it| (it[1], it[0]))).collect()
 }
 
 /// Whether a word is unlikely to occur in two places by chance, as a small number or a time would.
@@ -80,7 +93,7 @@ pub(super) fn shorten(text: &str, length: usize, values: &[&str]) -> String {
     let is_kept = |word: &str| values.iter().any(|it| mentions(word, it));
     let short = |word: &str| match is_kept(word) || word.chars().count() <= MAX_WORD - 3 {
         true => word.to_owned(),
-        false => shorten_word(word),
+        false => shorten_word(word, if word.contains("\\x") { 0 } else { length / 3 }),
     };
     let words = Vec::from_iter(text.split_whitespace().map(short));
     if words.iter().map(|it| it.chars().count() + 1).sum::<usize>() <= length + KEPT {
@@ -104,8 +117,9 @@ pub(super) fn shorten(text: &str, length: usize, values: &[&str]) -> String {
     shown.join(" ")
 }
 
-/// Cuts the random parts of a word, such as a hash or Base64, and then its middle.
-fn shorten_word(word: &str) -> String {
+/// Cuts the random parts of a word, such as a hash or Base64, and then all but its ends.
+fn shorten_word(word: &str, ends: usize) -> String {
+    let ends = ends.max(MAX_WORD);
     let is_inner = |it: char| it.is_alphanumeric() || "-+=".contains(it);
     let cut = |part: &str| {
         let (run, separator) = part.split_at(part.trim_end_matches(|it| !is_inner(it)).len());
@@ -117,9 +131,9 @@ fn shorten_word(word: &str) -> String {
     let signs = Vec::from_iter(
         String::from_iter(word.split_inclusive(|it| !is_inner(it)).map(cut)).chars(),
     );
-    match signs.len() > 2 * MAX_WORD {
+    match signs.len() > 2 * ends {
         true => String::from_iter(
-            signs[..MAX_WORD].iter().chain(&['…']).chain(&signs[signs.len() - MAX_WORD..]),
+            signs[..ends].iter().chain(&['…']).chain(&signs[signs.len() - ends..]),
         ),
         false => String::from_iter(signs),
     }
