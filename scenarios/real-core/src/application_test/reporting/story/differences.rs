@@ -118,7 +118,9 @@ impl<'a> Runs<'a> {
                 .rposition(|it| it.is_change() && it.object() == object)
                 .filter(|it| *it < self.start)
         };
-        loops.retain(|it| !self.steps[*it].object().is_empty());
+        loops.retain(|it| {
+            !self.steps[*it].object().is_empty() && !self.is_bystander(&self.steps[*it])
+        });
         loops.sort_by_cached_key(|it| {
             (cause(*it).is_none(), !self.usually(*it).is_empty(), !self.steps[*it].is_denied)
         });

@@ -15,7 +15,7 @@ const RUNTIMES: [&str; 6] =
 #[derive(Clone, Debug, Default)]
 pub(super) struct Exception {
     /// The first further line of its message.
-    pub(super) message: String,
+    message: String,
     /// The innermost comes first.
     frames: Vec<String>,
 }
@@ -81,6 +81,12 @@ fn is_in_panic(first: &str, line: &str) -> bool {
 }
 
 impl Exception {
+    /// Its first line, and the message if that has only its name.
+    pub(super) fn text(&self, line: &str) -> String {
+        let message = if line.ends_with(':') { &*self.message } else { "" };
+        format!("{line} {message}").trim_end().to_owned()
+    }
+
     pub(super) fn stack(&self) -> String {
         let mut frames = Vec::from_iter(self.frames.iter().map(String::as_str));
         frames.dedup();

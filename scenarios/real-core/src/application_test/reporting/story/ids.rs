@@ -34,7 +34,8 @@ pub(super) fn is_small(word: &str) -> bool {
 
 fn may_be_id(word: &str) -> bool {
     let is_time = word.len() >= 10 && (word.starts_with("17") || word.starts_with("18"));
-    let is_number = word.bytes().all(|it| it.is_ascii_digit()) && !word.starts_with('0');
+    let is_number =
+        word.bytes().all(|it| it.is_ascii_digit()) && (word == "0" || !word.starts_with('0'));
     is_number && !is_time || words::is_identifier(word)
 }
 
@@ -79,7 +80,8 @@ impl<'a> Ids<'a> {
                     continue;
                 }
                 let process = (run, step.slot, step.operation.as_ref().map_or(0, |it| it.starts));
-                for (place, word) in candidates(step) {
+                // Zero is an id only among others, and not as the opposite of one.
+                for (place, word) in candidates(step).into_iter().filter(|it| it.1 != "0") {
                     let values = places.entry(place).or_default();
                     values.varies |= *values.first.entry(process).or_insert(word.clone()) != word;
                     values.count += 1;
@@ -102,9 +104,8 @@ impl<'a> Ids<'a> {
                 values.varies && is_rare && values.all.len() > 2
             } else {
                 // With few jobs, a place has no chance to vary.
-                let is_job =
-                    if place.1 { step.may_deliver() } else { step.is_write || step.is_work };
-                values.varies || is_rare && is_job
+                let is_job = if place.1 { step.is_claim() } else { step.is_write || step.is_work };
+                values.varies || is_rare && is_job && (word != "0" || values.count > 0)
             };
             all.extend(Some(word).filter(|it| is_id && !all.contains(it)));
         }

@@ -131,7 +131,8 @@ impl Writer<'_> {
     fn absence(&self, absence: Absence<'_>, fault: u64) -> (u64, String) {
         let (Absence::Once(step) | Absence::Periodic { step, .. }) = absence;
         let peer = if let Role::Exchange(peer) = step.role { self.nodes.name(peer) } else { "" };
-        let request = words::shorten(&self.request(step), WRITE, &self.values);
+        let length = if matches!(absence, Absence::Once(_)) { SQL } else { WRITE };
+        let request = words::shorten(&self.request(step), length, &self.values);
         let sends = format!("{} sends {peer} {request}", self.nodes.name(step.slot));
         let Absence::Periodic { period, last, .. } = absence else {
             let reply = words::shorten(step.reply(), TEXT, &self.values);
@@ -220,7 +221,7 @@ impl Writer<'_> {
             Role::Output => {
                 let text = match &step.exception {
                     Some(it) => {
-                        format!("output: {} {}", step.text, it.message).trim_end().to_owned()
+                        format!("output: {}", it.text(&step.text))
                     }
                     None => format!("output: {}", words::shorten(&step.text, WRITE, &self.values)),
                 };

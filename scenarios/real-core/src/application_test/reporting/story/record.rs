@@ -15,11 +15,11 @@ use std::time::Duration;
 /// A fault is recorded within this time of its start.
 const TOGETHER: Duration = Duration::from_millis(5);
 
-/// The commands of Redis whose reply is the number of things that they have changed.
+/// The commands of Redis that may answer with zero or nil although they have changed something.
 #[rustfmt::skip]
-const COUNTING: [&str; 16] = [
-    "DEL", "EXPIRE", "EXPIREAT", "HDEL", "LREM", "PERSIST", "PEXPIRE", "PEXPIREAT", "SADD", "SREM", "UNLINK",
-    "XACK", "XDEL", "ZREM", "ZREMRANGEBYRANK", "ZREMRANGEBYSCORE",
+const SILENT: [&str; 13] = [
+    "DECR", "DECRBY", "GETSET", "HINCRBY", "HSET", "INCR", "INCRBY", "PFADD", "PUBLISH", "SET", "SETBIT", "SPUBLISH",
+    "ZADD",
 ];
 
 /// The names of the servers, and then those of the workers.
@@ -91,7 +91,9 @@ fn is_void(all: &[Operation]) -> bool {
         own.is_denied()
             || result.request.is_commit && result.texts[1] == NIL
             || status == Some(Status::Failed)
-            || status == Some(Status::Empty) && COUNTING.contains(&&*own.request.verb)
+            || status == Some(Status::Empty)
+                && !own.request.is_commit
+                && !SILENT.contains(&&*own.request.verb)
     };
     let strongest = all.iter().map(|it| it.request.effect).min();
     all.iter().filter(|it| Some(it.request.effect) == strongest).all(is_void)

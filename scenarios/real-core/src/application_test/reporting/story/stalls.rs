@@ -21,7 +21,8 @@ fn period<'a>(steps: impl Iterator<Item = &'a Step>) -> Option<Duration> {
     let gaps = times.windows(2).map(|it| it[1].since(it[0]));
     let mut gaps = Vec::from_iter(gaps.filter(|it| *it >= MIN_PERIOD));
     gaps.sort_unstable();
-    gaps.get(gaps.len() / 2).copied()
+    let tens = (gaps.get(gaps.len() / 2)?.as_secs_f64() * 100.0).round();
+    Some(Duration::from_millis(tens as u64 * 10))
 }
 
 impl<'a> Runs<'a> {
@@ -57,7 +58,8 @@ impl<'a> Runs<'a> {
         // A healthy copy may still send what the worker of the fault does not.
         let victims = self.faults.iter().map(|it| Some(self.nodes.slot(it.worker)));
         let mut all = [None].into_iter().chain(victims).map(|it| (it, self.missing(late, it)));
-        let Some((slot, missing)) = all.find(|it| !it.1.is_empty()) else { return };
+        let (slot, missing) = all.find(|it| !it.1.is_empty()).unwrap_or_default();
+        let tier = if missing.is_empty() { Tier::Context } else { Tier::Difference };
         let mut stopped = Vec::new();
         for (step, period) in missing {
             let is_alike =
@@ -73,23 +75,31 @@ impl<'a> Runs<'a> {
         let note = "the last request of this kind; without faults, they go on".to_owned();
         let last = stopped.into_iter().min_by_key(rank);
         picks.extend(last.map(|it| Pick::step(Tier::Data, it).noted(note)));
-        // What still goes on shows which workers are alive.
-        let is_late = |it: &Step| it.at >= late && it.is_exchange() && !it.is_commit();
-        let mut alive = Vec::from_iter(self.distinct(self.positions(self.start, is_late)));
-        alive.sort_by_key(|it| !self.steps[*it].is_write);
-        let first = |it: usize| {
-            self.positions(self.start, move |own| own.outcome == self.steps[it].outcome).next()
-        };
-        let alive = alive.into_iter().take(FEW).filter_map(first);
-        picks.extend(alive.map(|it| Pick::counted(Tier::Difference, it)));
+        // What still goes on shows which workers are alive, and what their searches fail to find.
+        let is_late =
+            |it: &Step| it.at >= late && it.is_exchange() && it.reply.is_some() && !it.is_commit();
+        let alive = self.distinct(self.positions(self.start, is_late));
+        let alive = alive.map(|it| &self.outcomes[0][&*self.steps[it].outcome]);
+        let alive = alive.filter(|all| all.len() >= LOOP);
+        let alive = alive.filter_map(|all| all.iter().copied().find(|it| *it > self.start));
+        let mut alive = Vec::from_iter(alive.filter(|it| !self.is_bystander(&self.steps[*it])));
+        alive.retain(|it| {
+            picks.iter().all(|old| {
+                self.steps[old.index].outcome != self.steps[*it].outcome || !old.is_counted
+            })
+        });
+        alive.sort_by_key(|it| (!self.steps[*it].is_denied, !self.steps[*it].is_write));
+        picks.extend(alive.into_iter().take(FEW).map(|it| Pick::counted(tier, it)));
     }
 
     /// Shows the next grant of a lock that was granted before a fault, and what freed the lock.
     pub(super) fn takeover(&self, grant: usize, picks: &mut Vec<Pick<'a>>) {
         let held = &self.steps[grant];
+        let process = |it: &Step| (it.slot, it.operation.as_ref().map(|it| it.starts));
         let is_next = |it: &Step| {
             (&it.kind, it.object(), it.lock()) == (&held.kind, held.object(), held.lock())
                 && it.end() > held.end()
+                && process(it) != process(held)
                 && self.is_grant(it)
                 && !self.is_bystander(it)
         };
@@ -101,7 +111,8 @@ impl<'a> Runs<'a> {
         };
         let Some(next) = next.filter(is_kept) else { return };
         let mut note = "the next grant of this lock".to_owned();
-        if let Some((length, end)) = self.lease(grant, self.steps[next].end()) {
+        let lease = self.lease(grant, self.steps[next].end());
+        if let Some((length, end)) = lease.filter(|_| self.last_write(grant, next).is_none()) {
             note += &format!("; the lease of {} {} {end}", seconds(length), self.expiry(end, next));
         }
         picks.extend([Pick::step(Tier::Cause, grant), Pick::step(Tier::Cause, next).noted(note)]);
@@ -136,8 +147,7 @@ impl<'a> Runs<'a> {
                 && (it.slot == held.slot || held.role == Role::Exchange(it.slot))
         };
         let event = self.positions(first, is_event).next_back().filter(|_| held.lock().is_some());
-        let note =
-            "no release follows, so the next grant shows that the holder's session has ended";
+        let note = "the last event of the holder's session or its server before the next grant";
         picks.extend(event.map(|it| Pick::step(Tier::Data, it).noted(note.to_owned())));
     }
 }

@@ -175,7 +175,7 @@ impl<'a> Runs<'a> {
         picks.extend(found);
         if let Some(id) = self.named().filter(|_| harm.is_empty()) {
             let last = self.positions(0, |it| it.is_change() && self.names(it, id)).next_back();
-            let note = format!("the last write with `{id}`, which the check names");
+            let note = format!("the last successful write with `{id}`, which the check names");
             picks.extend(last.map(|it| Pick::step(Tier::Decisive, it).noted(note)));
         }
         self.unnamed_writes(writes, harm, picks);
@@ -198,6 +198,7 @@ impl<'a> Runs<'a> {
             let key = (step.slot, &step.outcome, *index > self.start);
             last.is_none_or(|last| step.at <= last)
                 && step.is_change()
+                && step.reply.is_some()
                 && !seen.contains(&key)
                 && !known.contains(index)
                 && step.written().any(|it| shared.contains(&it))
