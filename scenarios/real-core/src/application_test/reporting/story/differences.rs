@@ -44,14 +44,15 @@ impl<'a> Runs<'a> {
         ));
         new.sort_by_key(|it| !words::is_trouble(&self.steps[*it].text));
         // What a worker prints next shows whether it has gone on after an error.
-        let next =
-            new.first().filter(|it| words::is_trouble(&self.steps[**it].text)).and_then(|first| {
-                let step = &self.steps[*first];
-                self.positions(*first, |it| {
-                    is_told(it) && it.slot == step.slot && it.kind != step.kind
-                })
-                .next()
-            });
+        let error = new.first().filter(|it| words::is_trouble(&self.steps[**it].text));
+        let next = error.and_then(|error| {
+            let step = &self.steps[*error];
+            let is_next = |it: &Step| {
+                it.slot == step.slot
+                    && (it.role == Role::Event || is_told(it) && it.kind != step.kind)
+            };
+            self.positions(*error, is_next).next()
+        });
         picks.extend(next.map(|it| Pick::step(Tier::Context, it)));
         let mut tiers = [Tier::Cause, Tier::Cause, Tier::Context, Tier::Background].into_iter();
         let mut told = Vec::<&str>::new();

@@ -80,11 +80,14 @@ impl<'a> Ids<'a> {
                     continue;
                 }
                 let process = (run, step.slot, step.operation.as_ref().map_or(0, |it| it.starts));
-                // Zero is an id only among others, and not as the opposite of one.
-                for (place, word) in candidates(step).into_iter().filter(|it| it.1 != "0") {
+                for (place, word) in candidates(step) {
                     let values = places.entry(place).or_default();
-                    values.varies |= *values.first.entry(process).or_insert(word.clone()) != word;
-                    values.count += 1;
+                    // Zero is an id only among others, and not as the opposite of one.
+                    if word != "0" {
+                        values.varies |=
+                            *values.first.entry(process).or_insert(word.clone()) != word;
+                        values.count += 1;
+                    }
                     values.all.insert(word);
                 }
             }
@@ -105,7 +108,8 @@ impl<'a> Ids<'a> {
             } else {
                 // With few jobs, a place has no chance to vary.
                 let is_job = if place.1 { step.is_claim() } else { step.is_write || step.is_work };
-                values.varies || is_rare && is_job && (word != "0" || values.count > 0)
+                let selects = step.requests.iter().any(|it| it.selectors.first() == Some(&word));
+                values.varies || is_rare && is_job && (word != "0" || values.count > 0 || selects)
             };
             all.extend(Some(word).filter(|it| is_id && !all.contains(it)));
         }

@@ -174,7 +174,10 @@ impl<'a> Runs<'a> {
         let writes = Vec::from_iter(writes);
         picks.extend(found);
         if let Some(id) = self.named().filter(|_| harm.is_empty()) {
-            let last = self.positions(0, |it| it.is_change() && self.names(it, id)).next_back();
+            // A later number may be this id too, although its place does not show that.
+            let may_name = |it: &Step| self.names(it, id) || words::mentions(it.request(), id);
+            let last = self.positions(0, |it| it.is_change() && may_name(it)).next_back();
+            let last = last.filter(|it| self.names(&self.steps[*it], id));
             let note = format!("the last successful write with `{id}`, which the check names");
             picks.extend(last.map(|it| Pick::step(Tier::Decisive, it).noted(note)));
         }
