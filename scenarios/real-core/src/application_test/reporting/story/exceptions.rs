@@ -46,9 +46,8 @@ fn frame(line: &str) -> Option<String> {
 }
 
 /// The first exception with each line, as a history has that line.
-pub(super) fn find(log: &[u8]) -> BTreeMap<String, Exception> {
-    let log = String::from_utf8_lossy(log);
-    let log = mask(&log);
+pub(super) fn find(log: &str) -> BTreeMap<String, Exception> {
+    let log = mask(log);
     let mut all = Vec::<(&str, Exception)>::new();
     // Python prints the frames before the exception, and the innermost last.
     let mut traceback: Option<Vec<String>> = None;

@@ -55,13 +55,13 @@ pub(super) struct Record<'a> {
     pub(super) operations: &'a [Operation],
     pub(super) log: &'a [(Time, Entry)],
     /// All that each worker has printed.
-    pub(super) outputs: Vec<&'a [u8]>,
+    pub(super) outputs: Vec<String>,
     pub(super) until: Time,
 }
 
 impl<'a> Record<'a> {
     pub(super) fn of(history: &'a History, until: Time) -> Self {
-        let outputs = history.workers.iter().map(|it| &*it.log).collect();
+        let outputs = history.workers.iter().map(|it| it.log.text()).collect();
         Self { operations: history.operations(), log: &history.log, outputs, until }
     }
 }
