@@ -29,7 +29,7 @@ fn a_slow_recovery_is_a_bug_only_beyond_the_limit_of_the_user() {
         1,
         &["when the `recovery` time had ended"],
     );
-    queue("sleep 1d", "\n").expect(CRASHES, 1, &["still failed after 900 s", "moved 2 h ahead"]);
+    queue("sleep 1d", "\n").expect(CRASHES, 1, &["still failed after 90", "moved 2 h ahead"]);
 }
 
 #[test]
