@@ -36,7 +36,7 @@ python3 -m venv "$scratch/python"
 PATH=$scratch/python/bin:$PATH
 pip install --quiet 'mypy~=2.5.0' 'ruff~=0.17.8' --requirement "$examples/apscheduler/requirements.txt"
 
-sources=("$examples" reports/cli/src/test/scaffold)
+sources=("$examples" reports/cli/src/commands/test/scaffold)
 ruff check --no-cache --config "$examples/ruff.toml" "${sources[@]}"
 ruff format --no-cache --check --config "$examples/ruff.toml" "${sources[@]}"
 # APScheduler has no type annotations.

@@ -10,7 +10,7 @@ use std::path::Path;
 
 /// An error that keeps the command from doing its work.
 #[derive(Debug)]
-pub(super) enum CliError {
+pub(crate) enum CliError {
     /// The request is invalid, or names something that does not exist.
     Asked(String),
     /// A scenario file is wrong.
@@ -21,12 +21,12 @@ pub(super) enum CliError {
 
 impl CliError {
     /// Creates an error for an invalid request.
-    pub(super) fn asked(why: impl fmt::Display) -> Self {
+    pub(crate) fn asked(why: impl fmt::Display) -> Self {
         Self::Asked(why.to_string())
     }
 
     /// Creates an error for a file of the wrong kind.
-    pub(super) fn unfit(what: &str, path: &Path, why: &dyn fmt::Display) -> Self {
+    pub(crate) fn unfit(what: &str, path: &Path, why: &dyn fmt::Display) -> Self {
         let why =
             file_kinds::mismatch(what, path).unwrap_or_else(|| without_types(&why.to_string()));
         let mut message = format!("`{}` is not {what}: {why}", visible_path(path));
@@ -37,7 +37,7 @@ impl CliError {
     }
 
     /// A file cannot be written.
-    pub(super) fn unwritable(path: &Path, error: &io::Error) -> Self {
+    pub(crate) fn unwritable(path: &Path, error: &io::Error) -> Self {
         let is_missing = |parent: &&Path| !parent.as_os_str().is_empty() && !parent.exists();
         let why = match path.parent().filter(is_missing) {
             Some(parent) if error.kind() == io::ErrorKind::NotFound => {

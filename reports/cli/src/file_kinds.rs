@@ -18,12 +18,12 @@ const KINDS: [(&str, &str, &str); 8] = [
 ];
 
 /// Returns the command that writes the kind of file with this name.
-pub(super) fn written_by(wanted: &str) -> Option<&'static str> {
+pub(crate) fn written_by(wanted: &str) -> Option<&'static str> {
     KINDS.iter().find(|(_, name, _)| *name == wanted).map(|(.., command)| *command)
 }
 
 /// Returns the schema that a JSON file declares.
-pub(super) fn schema_of(json: &[u8]) -> Option<String> {
+pub(crate) fn schema_of(json: &[u8]) -> Option<String> {
     #[derive(serde::Deserialize)]
     struct Label {
         schema: String,
@@ -32,7 +32,7 @@ pub(super) fn schema_of(json: &[u8]) -> Option<String> {
 }
 
 /// Returns true if this is a regular file that begins by declaring one of Locklab's schemas.
-pub(super) fn is_own(path: &Path) -> bool {
+pub(crate) fn is_own(path: &Path) -> bool {
     let mut start = Vec::new();
     let is_read = path.is_file()
         && File::open(path).and_then(|file| file.take(256).read_to_end(&mut start)).is_ok();
@@ -41,7 +41,7 @@ pub(super) fn is_own(path: &Path) -> bool {
 }
 
 /// Says what a file is instead of the `wanted` kind, if it is empty or of another kind.
-pub(super) fn mismatch(wanted: &str, path: &Path) -> Option<String> {
+pub(crate) fn mismatch(wanted: &str, path: &Path) -> Option<String> {
     written_by(wanted)?;
     // A pipe cannot be read a second time.
     let bytes = path.is_file().then(|| read_input(path).ok())??;

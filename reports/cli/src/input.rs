@@ -1,7 +1,10 @@
 //! Reads the files that a command is given.
 
+pub(crate) mod saved_test;
+
 use crate::error::CliError;
-use crate::{file_kinds, output};
+use crate::file_kinds;
+use crate::output::{self, is_pipe};
 use locklab_formats::outcomes::SearchedReport;
 use locklab_formats::visible::visible_path;
 use locklab_scenarios::input::{MAX_INPUT_BYTES, read_at_most};
@@ -12,7 +15,7 @@ use std::path::Path;
 ///
 /// A file that Locklab wrote may have any size: reports and baselines grow with their runs, and the
 /// command that wrote one also held it in memory.
-pub(super) fn read_text(path: &Path) -> Result<String, CliError> {
+pub(crate) fn read_text(path: &Path) -> Result<String, CliError> {
     let max_bytes = match path.metadata() {
         Ok(data) if data.len() > MAX_INPUT_BYTES && file_kinds::is_own(path) => data.len(),
         _ => MAX_INPUT_BYTES,
@@ -22,7 +25,7 @@ pub(super) fn read_text(path: &Path) -> Result<String, CliError> {
 }
 
 /// The content of an input file, with UTF-16 converted to UTF-8.
-pub(super) fn read_file(path: &Path, max_bytes: u64) -> Result<Vec<u8>, CliError> {
+pub(crate) fn read_file(path: &Path, max_bytes: u64) -> Result<Vec<u8>, CliError> {
     output::reads(path)?;
     let name = visible_path(path);
     if is_pipe(path) {
@@ -37,18 +40,7 @@ pub(super) fn read_file(path: &Path, max_bytes: u64) -> Result<Vec<u8>, CliError
     })
 }
 
-#[cfg(unix)]
-pub(super) fn is_pipe(path: &Path) -> bool {
-    use std::os::unix::fs::FileTypeExt;
-    path.metadata().is_ok_and(|data| data.file_type().is_fifo())
-}
-
-#[cfg(not(unix))]
-pub(super) fn is_pipe(_: &Path) -> bool {
-    false
-}
-
 /// The report in the text of a file.
-pub(super) fn parse_report(path: &Path, text: &str) -> Result<SearchedReport, CliError> {
+pub(crate) fn parse_report(path: &Path, text: &str) -> Result<SearchedReport, CliError> {
     SearchedReport::from_json(text).map_err(|why| CliError::unfit("a report", path, &why))
 }

@@ -6,16 +6,21 @@
 mod claims;
 mod file;
 mod folder;
+mod format;
+pub(crate) mod report_files;
+mod text;
 mod unfinished;
 
-pub(super) use claims::reads;
-pub(super) use file::Output;
-pub(super) use folder::{folder_at, write_folder};
-pub(super) use unfinished::end_in_the_middle;
+pub(crate) use claims::reads;
+pub(crate) use file::{Output, is_pipe};
+pub(crate) use folder::{folder_at, write_folder};
+pub(crate) use format::Format;
+pub(crate) use text::{baseline_changes, heading, story_line};
+pub(crate) use unfinished::end_in_the_middle;
 
-use super::error::CliError;
+use crate::error::CliError;
 use locklab_formats::exit::Exit;
-use locklab_formats::terminal::Terminal;
+use locklab_formats::terminal::{Terminal, is_watched};
 use locklab_formats::visible::visible_page;
 #[cfg(unix)]
 use locklab_scenarios::real::secrets::mask;
@@ -36,7 +41,7 @@ static LOST: Mutex<Vec<String>> = Mutex::new(Vec::new());
 /// tools do. It does not end at once, as they do, because there may be files to write. An output
 /// that was closed before the program began (`>&-`) cannot be told from `/dev/null`, which Rust's
 /// runtime puts in its place.
-pub(super) fn print(text: &str) {
+pub(crate) fn print(text: &str) {
     let mut out = io::stdout();
     #[cfg(unix)]
     let text = &*mask(text);
@@ -54,7 +59,7 @@ pub(super) fn print(text: &str) {
 ///
 /// Only its first line begins at the edge, so that no text from a file can pass for a message of
 /// its own.
-pub(super) fn tell(text: &str) {
+pub(crate) fn tell(text: &str) {
     #[cfg(unix)]
     let text = &*mask(text);
     let text = visible_page(text, false);
@@ -66,8 +71,25 @@ pub(super) fn tell(text: &str) {
     let _ = io::stderr().write_all(told.as_bytes());
 }
 
+/// Prints a note on standard error, unless `quiet`.
+pub(crate) fn note(quiet: bool, text: &str) {
+    if !quiet {
+        tell(text);
+    }
+}
+
+/// Prints the error that ends a command. It is wrapped only on a terminal, so that logs stay searchable.
+pub(crate) fn print_error(error: &CliError) {
+    let mut message = error.to_string();
+    if is_watched() {
+        let terminal = Terminal::of_stdout();
+        message = Vec::from_iter(message.lines().map(|line| terminal.wrap(line, 2))).join("\n");
+    }
+    tell(&message);
+}
+
 /// Tells that something cannot be written, once, and keeps it in mind for the [`exit`].
-pub(super) fn lost(error: &CliError) {
+pub(crate) fn lost(error: &CliError) {
     let error = error.to_string();
     let mut lost = LOST.lock().unwrap_or_else(PoisonError::into_inner);
     if !lost.contains(&error) {
@@ -78,14 +100,14 @@ pub(super) fn lost(error: &CliError) {
 
 /// Removes a directory that a later output has replaced, unless that may not have been written.
 #[cfg(unix)]
-pub(super) fn remove_superseded(directory: &std::path::Path) {
+pub(crate) fn remove_superseded(directory: &std::path::Path) {
     if LOST.lock().unwrap_or_else(PoisonError::into_inner).is_empty() {
         let _only_redundant = std::fs::remove_dir_all(directory);
     }
 }
 
 /// The exit of a command that would end with this one, after what became of its outputs.
-pub(super) fn exit(exit: Exit) -> Exit {
+pub(crate) fn exit(exit: Exit) -> Exit {
     let is_whole = LOST.lock().unwrap_or_else(PoisonError::into_inner).is_empty();
     match (is_whole, UNREAD.load(Ordering::Relaxed)) {
         (false, _) => Exit::BadInput,

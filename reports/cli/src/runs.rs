@@ -1,8 +1,10 @@
 //! Runs a suite with a progress bar and Ctrl-C handling.
 
-use super::error::CliError;
-use super::named::library;
-use super::stop::{runs_are_made, stop_runs_on_ctrl_c};
+pub(crate) mod questions;
+
+use crate::error::CliError;
+use crate::options::named::library;
+use crate::stop::{runs_are_made, stop_runs_on_ctrl_c};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use locklab_formats::report::Seeds;
 use locklab_formats::terminal::is_watched;
@@ -14,7 +16,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 /// Runs every lock in every scenario on these seeds. If somebody stops it, runs are missing.
-pub(super) fn play(
+pub(crate) fn run_all(
     registry: &Registry,
     scenarios: &[Scenario],
     seeds: Seeds,
@@ -26,11 +28,11 @@ pub(super) fn play(
 }
 
 /// Locks, each with a scenario.
-pub(super) type Pairs = BTreeSet<(String, String)>;
+pub(crate) type Pairs = BTreeSet<(String, String)>;
 
 /// Returns a suite on these seeds. If their number depends on the results, a library gets a fixed
 /// number instead, because its runs are slow.
-pub(super) fn suite<'a>(
+pub(crate) fn suite<'a>(
     registry: &'a Registry,
     scenarios: &'a [Scenario],
     seeds: Seeds,
@@ -41,7 +43,7 @@ pub(super) fn suite<'a>(
 }
 
 /// Runs a suite until `stop` is set.
-pub(super) fn run_suite(stop: &AtomicBool, suite: Suite<'_>, quiet: bool) -> Comparison {
+pub(crate) fn run_suite(stop: &AtomicBool, suite: Suite<'_>, quiet: bool) -> Comparison {
     let bar = bar(quiet, "runs");
     let on_progress = |progress: SuiteProgress<'_>| {
         if !bar.is_hidden() {
@@ -57,7 +59,7 @@ pub(super) fn run_suite(stop: &AtomicBool, suite: Suite<'_>, quiet: bool) -> Com
 }
 
 /// Returns a progress bar that counts in this unit.
-pub(super) fn bar(quiet: bool, unit: &str) -> ProgressBar {
+pub(crate) fn bar(quiet: bool, unit: &str) -> ProgressBar {
     let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::hidden());
     if !quiet && is_watched() {
         bar.set_draw_target(ProgressDrawTarget::stderr());

@@ -1,7 +1,7 @@
 //! Requests to stop: Ctrl-C, `kill`, a terminal that closes.
 
-use super::error::CliError;
-use super::output;
+use crate::error::CliError;
+use crate::output;
 use locklab_scenarios::sim::{resume_runs, stop_all_runs};
 use std::io::{self, IsTerminal};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,7 +17,7 @@ const STOPPED: &str =
 
 /// Sets `stop` when somebody asks for it: by Ctrl-C (SIGINT), `kill` (SIGTERM) or the end of the
 /// terminal (SIGHUP). A second request ends the process at once.
-pub(super) fn on_ctrl_c(stop: &Arc<AtomicBool>) -> Result<(), CliError> {
+pub(crate) fn on_ctrl_c(stop: &Arc<AtomicBool>) -> Result<(), CliError> {
     let stop = Arc::clone(stop);
     at_first_request(STOPPING, move || stop.store(true, Ordering::Relaxed))
 }
@@ -26,7 +26,7 @@ pub(super) fn on_ctrl_c(stop: &Arc<AtomicBool>) -> Result<(), CliError> {
 static ARE_MADE: Mutex<bool> = Mutex::new(false);
 
 /// The same, and runs that have begun end, too: one may take for hours.
-pub(super) fn stop_runs_on_ctrl_c(stop: &Arc<AtomicBool>) -> Result<(), CliError> {
+pub(crate) fn stop_runs_on_ctrl_c(stop: &Arc<AtomicBool>) -> Result<(), CliError> {
     let stop = Arc::clone(stop);
     at_first_request(STOPPED, move || {
         stop.store(true, Ordering::Relaxed);
@@ -38,14 +38,14 @@ pub(super) fn stop_runs_on_ctrl_c(stop: &Arc<AtomicBool>) -> Result<(), CliError
 
 /// All runs are made or given up. What is played from now on is played to be told, and a first request
 /// to stop must not cut it short: half a run would pass for a whole one.
-pub(super) fn runs_are_made() {
+pub(crate) fn runs_are_made() {
     *ARE_MADE.lock().unwrap_or_else(PoisonError::into_inner) = true;
     resume_runs();
 }
 
 /// Ends the program when somebody asks for it, and leaves nothing behind that is half written: for
 /// commands that have nothing to show before they are through.
-pub(super) fn end_on_ctrl_c() -> Result<(), CliError> {
+pub(crate) fn end_on_ctrl_c() -> Result<(), CliError> {
     listen(|| output::end_in_the_middle()).map_err(unheard)
 }
 

@@ -8,7 +8,7 @@ use super::files::{Files, normal, relative};
 use super::steps::Shell;
 use super::tools::{Role, Writes};
 use super::words::quote;
-use locklab_formats::visible::visible;
+use locklab_text::visible::visible;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 

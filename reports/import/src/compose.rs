@@ -6,7 +6,7 @@ use super::files::normal;
 use super::loader::{self, Loader};
 use super::scope::Scope;
 use super::{canonical, has};
-use locklab_scenarios::real::application_test::parts;
+use locklab_real_core::application_test::parts;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

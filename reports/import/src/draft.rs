@@ -3,7 +3,7 @@
 use super::build::Build;
 use super::files::relative;
 use super::references::References;
-use locklab_formats::visible::visible;
+use locklab_text::visible::visible;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use toml::Value;

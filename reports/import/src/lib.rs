@@ -1,5 +1,7 @@
-//! `locklab test DIR --new` for an existing project: writes an `app.toml` from its Compose file, its
-//! Procfile and its `.env`. Nothing of the project is run.
+//! Translates a project's Compose file, Dockerfiles, Procfile and `.env` into an `app.toml`, for
+//! `locklab test DIR --new`. It runs nothing and writes nothing. This crate is internal.
+
+#![cfg(unix)]
 
 mod build;
 mod canonical;
@@ -23,16 +25,8 @@ mod tools;
 mod words;
 mod yaml;
 
-use super::reporter::command;
-use crate::error::CliError;
-use crate::output;
 use draft::Draft;
-use locklab_formats::exit::Exit;
-use locklab_formats::terminal::many;
-use locklab_formats::visible::{visible, visible_path};
-use locklab_scenarios::real::application_test::{APP_FILE, env_file};
-use std::io::Write;
-use std::os::unix::fs::PermissionsExt;
+use locklab_real_core::application_test::env_file;
 use std::path::{Path, PathBuf};
 
 /// In the order in which Compose prefers them.
@@ -104,7 +98,7 @@ fn with_override(file: &Path) -> Vec<PathBuf> {
 }
 
 /// A file from which the project that an argument names can be described.
-pub(super) fn source(argument: &Path) -> Option<PathBuf> {
+pub fn source(argument: &Path) -> Option<PathBuf> {
     let procfile = Some(argument.join(PROCFILE)).filter(|it| it.is_file());
     selected_files(argument)
         .unwrap_or_else(|| compose_files(argument))
@@ -114,13 +108,13 @@ pub(super) fn source(argument: &Path) -> Option<PathBuf> {
 }
 
 /// The directory of the project that an argument names.
-pub(super) fn directory(argument: &Path) -> &Path {
+pub fn directory(argument: &Path) -> &Path {
     let parent = argument.parent().filter(|it| it.is_dir()).unwrap_or(Path::new("."));
     if argument.is_dir() { argument } else { parent }
 }
 
 fn read(file: &Path) -> Result<String, String> {
-    let bytes = locklab_scenarios::input::read_input(file);
+    let bytes = locklab_scenarios_core::input::read_input(file);
     let bytes = bytes.map_err(|why| format!("cannot read `{}`: {why}", file.display()))?;
     let text =
         String::from_utf8(bytes).map_err(|_| format!("`{}` is not UTF-8", file.display()))?;
@@ -130,7 +124,7 @@ fn read(file: &Path) -> Result<String, String> {
     Ok(text.trim_start_matches('\u{feff}').to_owned())
 }
 
-fn translate(argument: &Path) -> Result<Draft, String> {
+fn draft(argument: &Path) -> Result<Draft, String> {
     let absolute = |path: &Path| {
         std::path::absolute(path).map(|it| files::normal(&it)).map_err(|why| why.to_string())
     };
@@ -173,40 +167,31 @@ fn translate(argument: &Path) -> Result<Draft, String> {
     Ok(draft)
 }
 
-pub(super) fn run(argument: &Path) -> Result<Exit, CliError> {
-    let directory = directory(argument);
-    let file = directory.join(APP_FILE);
-    if file.symlink_metadata().is_ok() {
-        let shown = visible_path(&file);
-        return Err(CliError::asked(format!(
-            "`{shown}` already exists; move it away to get a new one"
-        )));
-    }
-    let draft = translate(argument).map_err(CliError::asked)?;
-    let content = draft.render();
+/// An `app.toml`, with a summary of it.
+#[non_exhaustive]
+pub struct Translation {
+    /// The text of the file.
+    pub text: String,
+    /// The names of the files that it comes from.
+    pub sources: Vec<String>,
+    /// The number of its servers.
+    pub servers: usize,
+    /// The number of its workers.
+    pub workers: usize,
+    /// The ways in which it differs from the project.
+    pub notes: Vec<String>,
+}
+
+/// Translates the project that an argument names: its directory, or one of its Compose files.
+///
+/// # Errors
+///
+/// One message, if a file is invalid or the result would contain a secret.
+pub fn translate(argument: &Path) -> Result<Translation, String> {
+    let draft = draft(argument)?;
+    let text = draft.render();
     let public = String::from_iter(draft.sources.iter().flat_map(|it| read(&draft.root.join(it))));
-    draft.references.check(&content, &public).map_err(CliError::asked)?;
-    let write = || {
-        let permissions = std::fs::Permissions::from_mode(0o666);
-        let mut new = tempfile::Builder::new().permissions(permissions).tempfile_in(directory)?;
-        new.write_all(content.as_bytes())?;
-        new.persist_noclobber(&file).map_err(|why| why.error)
-    };
-    write().map_err(|why| CliError::unwritable(&file, &why))?;
-    let mut text = format!(
-        "Wrote {} from {}, with {} and {}.\n",
-        visible_path(&file),
-        visible(&draft.sources.join(" and ")),
-        many(draft.servers.len(), "server"),
-        many(draft.workers.len(), "worker"),
-    );
-    if !draft.notes.is_empty() {
-        text += "\nIt differs from the project in these ways:\n";
-        text.extend(draft.notes.iter().map(|note| format!("  - {}\n", visible(note))));
-    }
-    let test = visible(&command("test", directory)).into_owned();
-    output::print(&format!(
-        "{text}\nRead it, and add an `[[invariant]]`. If the project only waits for requests, also add a worker that sends some. Then run\n  {test}\n"
-    ));
-    Ok(Exit::Fine)
+    draft.references.check(&text, &public)?;
+    let Draft { sources, servers, workers, notes, .. } = draft;
+    Ok(Translation { text, sources, servers: servers.len(), workers: workers.len(), notes })
 }

@@ -4,8 +4,8 @@ use super::build::{Build, MANIFESTS};
 use super::draft::{Draft, EnvFile, Program, Server, Variables, shell};
 use super::references::Origin;
 use super::servers;
-use locklab_scenarios::real::application_test::env_file;
-use locklab_scenarios::real::server_name;
+use locklab_real_core::application_test::env_file;
+use locklab_real_core::server_name;
 use std::path::Path;
 
 /// Words in a manifest that name a client of a server.

@@ -4,8 +4,8 @@
 //! joined or passed through a Dockerfile. It is resolved to make a decision, and written as a reference.
 
 use super::words::quote;
-use locklab_scenarios::real::application_test::parts;
-use locklab_scenarios::real::secrets::{is_secret, secret_parts};
+use locklab_real_core::application_test::parts;
+use locklab_real_core::secrets::{is_secret, secret_parts};
 use toml::{Table, Value};
 
 /// Encloses the number of a placeholder. Unicode reserves it for internal use.

@@ -2,7 +2,7 @@
 
 use super::compose::{Project, Service, text};
 use super::draft::{Draft, Program};
-use locklab_scenarios::sim::text::parse_duration;
+use locklab_sim::text::parse_duration;
 
 /// A service with one of these words in its name runs once, unless it always restarts.
 const ONE_SHOT: [&str; 9] = [

@@ -2,7 +2,7 @@
 
 use super::draft::{Draft, EnvFile, Variables};
 use super::references::Origin;
-use locklab_scenarios::real::application_test::env_file;
+use locklab_real_core::application_test::env_file;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -7,8 +7,8 @@ use super::has;
 use super::references::Origin;
 use super::sidecars::{PROGRAMS, is_sidecar};
 use super::words::{Dialect, split};
-use locklab_scenarios::real::application_test::parts::parameter;
-use locklab_scenarios::real::{recipe, server_name};
+use locklab_real_core::application_test::parts::parameter;
+use locklab_real_core::{recipe, server_name};
 use percent_encoding::percent_decode_str;
 use std::path::Path;
 

@@ -28,7 +28,7 @@ Model-check a design:
 ";
 
 /// The output of the program without arguments.
-pub(super) fn first_steps() -> String {
+pub(crate) fn first_steps() -> String {
     let (name, call) = (program::name(), program::call());
     let mut text = FIRST_STEPS.replace("locklab ", &format!("{name} "));
     if call.starts_with("cargo") {
@@ -55,13 +55,13 @@ pub(super) fn grouped(program: Command) -> Command {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::argument_hints::visible_commands;
+    use crate::commands::visible_commands;
     use std::collections::BTreeSet;
 
     #[test]
     #[cfg(unix)]
     fn each_visible_command_has_one_task_and_one_line() {
-        let mut program = crate::command();
+        let mut program = crate::arguments::definition();
         let mut listed: Vec<&str> = TASKS.iter().flat_map(|(_, names)| *names).copied().collect();
         listed.sort_unstable();
         assert_eq!(listed, Vec::from_iter(BTreeSet::from_iter(visible_commands(&program))));

@@ -1,5 +1,6 @@
 //! Replaces the argument parser's errors where they miss the cause or use Rust's terms.
 
+use crate::commands::visible_commands;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, Command};
 use locklab_scenarios::program;
@@ -43,11 +44,6 @@ pub(super) fn hint(program: &Command, words: &[String], error: &clap::Error) -> 
         }
         _ => None,
     }
-}
-
-/// Returns the names of the subcommands that the help lists.
-pub(super) fn visible_commands(command: &Command) -> impl Iterator<Item = &str> {
-    command.get_subcommands().filter(|command| !command.is_hide_set()).map(Command::get_name)
 }
 
 fn context(error: &clap::Error, kind: ContextKind) -> Vec<&str> {
@@ -104,7 +100,7 @@ fn positional_as_flag(command: &Command, flag: &str) -> Option<String> {
         "protocol" => "LOCK".to_owned(),
         name => name.to_uppercase(),
     };
-    let is_top_level = super::command().find_subcommand(command.get_name()).is_some();
+    let is_top_level = super::definition().find_subcommand(command.get_name()).is_some();
     (is_top_level && command.get_positionals().any(|argument| value_name(argument) == name))
         .then(|| format!("pass {name} without `{flag}`: `{}`", usage(command)))
 }
@@ -150,7 +146,11 @@ mod tests {
         // The parser would otherwise suggest `list` for `live`.
         let program = Command::new("locklab").subcommand(Command::new("list"));
         for name in UNIX_COMMANDS {
-            assert_eq!(crate::command().find_subcommand(name).is_some(), cfg!(unix), "{name}");
+            assert_eq!(
+                crate::arguments::definition().find_subcommand(name).is_some(),
+                cfg!(unix),
+                "{name}"
+            );
             let words = ["locklab", name].map(String::from);
             let error = program.clone().try_get_matches_from(&words).expect_err("it is absent");
             let expected = format!("`{name}` needs Unix; on Windows, use WSL 2");

@@ -3,8 +3,8 @@
 mod profile;
 mod validation;
 
-use super::error::CliError;
-use super::output;
+use crate::error::CliError;
+use crate::output;
 use clap::Args;
 use locklab_formats::advice::LimitTable;
 use locklab_formats::exit::Exit;
@@ -27,7 +27,7 @@ holder is working. The receiver must reject the duplicate, with a fencing token 
 
 /// Describes locks.
 #[derive(Args, Debug)]
-pub(super) struct About {
+pub(crate) struct About {
     /// Locks, products or libraries
     #[arg(required = true)]
     names: Vec<String>,
@@ -39,7 +39,7 @@ pub(super) struct About {
 impl About {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         let about = |name: &String| -> Result<String, CliError> {
-            let lock = crate::named::lock(name)?;
+            let lock = crate::options::named::lock(name)?;
             Ok(match lock.product().filter(|_| !self.details) {
                 Some(product) => of_product(lock, product, terminal),
                 None => of_lock(lock, terminal),

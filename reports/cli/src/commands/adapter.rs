@@ -2,10 +2,10 @@
 
 mod requirements;
 
-use super::adapter_options::{AdapterOptions, arguments, lease};
-use super::error::CliError;
-use super::output;
-use super::stop::end_on_ctrl_c;
+use crate::error::CliError;
+use crate::options::adapter::{AdapterOptions, arguments, lease};
+use crate::output;
+use crate::stop::end_on_ctrl_c;
 use clap::{Args, Subcommand, ValueEnum};
 use locklab_formats::ReplayCommands;
 use locklab_formats::exit::Exit;
@@ -20,7 +20,7 @@ use std::time::Duration;
 
 /// Tools for writing a lock library adapter.
 #[derive(Args, Debug)]
-pub(super) struct AdapterCommand {
+pub(crate) struct AdapterCommand {
     #[command(subcommand)]
     command: AdapterAction,
 }

@@ -6,10 +6,9 @@ mod exhaustive;
 mod timed;
 mod walks;
 
-use super::error::CliError;
-use super::jobs::Jobs;
-use super::note;
-use super::output;
+use crate::error::CliError;
+use crate::options::jobs::Jobs;
+use crate::output::{self, note};
 use clap::{ArgGroup, Args, value_parser};
 use indicatif::{ProgressBar, ProgressDrawTarget};
 use locklab_formats::checks::THEOREM;
@@ -37,7 +36,7 @@ const PHASE_TIME: Duration = Duration::from_secs(60);
 /// Checks every interleaving of a small system.
 #[derive(Args, Debug)]
 #[command(group = ArgGroup::new("walking").args(["walk", "walks"]).multiple(true))]
-pub(super) struct Check {
+pub(crate) struct Check {
     /// Locks to check, or `theorem` for the fencing theorem [default: all]
     #[arg(value_name = "LOCK")]
     protocols: Vec<String>,
@@ -123,7 +122,7 @@ pub(super) fn chosen(
     let modelled = models(ModelSize::default());
     let meant = |name: &String| match name.as_str() {
         "storage" => Ok("storage"),
-        name => crate::named::modelled_lock(name).map(algorithm_of).map_err(|error| {
+        name => crate::options::named::modelled_lock(name).map(algorithm_of).map_err(|error| {
             match locklab_scenarios::sim::names::nearest(name, [THEOREM]) {
                 Some(near) => {
                     CliError::Asked(format!("unknown lock `{name}`; did you mean `{near}`?"))

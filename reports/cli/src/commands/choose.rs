@@ -3,11 +3,11 @@
 mod products;
 mod questions;
 
-use super::deployment::DeploymentOptions;
-use super::error::CliError;
-use super::output::{self, Output};
-use super::own_numbers::SystemOptions;
-use super::stop::end_on_ctrl_c;
+use crate::error::CliError;
+use crate::options::deployment::DeploymentOptions;
+use crate::options::overrides::SystemOptions;
+use crate::output::{self, Output, note};
+use crate::stop::end_on_ctrl_c;
 use clap::builder::BoolishValueParser;
 use clap::{Args, ValueEnum, value_parser};
 use locklab_formats::advice::{Choice, Needs, Requirements, Safety, WorkloadKind, dangers};
@@ -28,7 +28,7 @@ use std::time::Duration;
 
 /// Recommends a lock, by searching each candidate for its limits at the worst timing.
 #[derive(Args, Debug)]
-pub(super) struct Choose {
+pub(crate) struct Choose {
     /// Impact of two clients holding the lock at once. If omitted, `choose` prompts for its inputs
     /// in a terminal, and otherwise defaults to `damage`
     #[arg(long = "impact", alias = "harm", value_enum, value_name = "IMPACT")]
@@ -133,7 +133,7 @@ impl Choose {
         needs.system.hold = deployment.job();
         let locks = Vec::from_iter(&*registry.entries().to_vec().leak());
         let progress = format!("searching {} for the worst timing", many(locks.len(), "lock"));
-        super::note(self.quiet || !is_watched(), &progress);
+        note(self.quiet || !is_watched(), &progress);
 
         let mut choice = Choice::of(&needs, &locks, 1..self.seeds + 1);
         if deployment.has_environment() {

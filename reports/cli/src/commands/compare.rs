@@ -6,18 +6,16 @@ mod execute;
 mod plan;
 mod vary;
 
-use super::deployment::DeploymentOptions;
-use super::error::CliError;
-use super::jobs::Jobs;
-use super::named::library::LibraryOptions;
-use super::note;
-use super::output::{self, Output};
-use super::output_files::OutputFiles;
-use super::own_numbers::OwnNumberOptions;
-use super::report::Format;
-use super::require::Require;
-use super::run_budget::BudgetOptions;
-use super::stop::stop_runs_on_ctrl_c;
+use crate::error::CliError;
+use crate::options::deployment::DeploymentOptions;
+use crate::options::jobs::Jobs;
+use crate::options::named::library::LibraryOptions;
+use crate::options::overrides::OwnNumberOptions;
+use crate::options::require::Require;
+use crate::options::run_budget::BudgetOptions;
+use crate::output::report_files::OutputFiles;
+use crate::output::{self, Format, Output, note};
+use crate::stop::stop_runs_on_ctrl_c;
 use clap::{Args, value_parser};
 use locklab_formats::exit::Exit;
 use locklab_formats::merge::Shard;
@@ -33,7 +31,7 @@ use vary::Vary;
 
 /// Runs locks against the same scenarios and seeds.
 #[derive(Args, Debug)]
-pub(super) struct Compare {
+pub(crate) struct Compare {
     /// Locks to test, optionally with settings, as in `raft:servers=3,lease=30s` [default: all]
     #[arg(value_name = "LOCK")]
     locks: Vec<String>,

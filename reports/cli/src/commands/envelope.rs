@@ -3,12 +3,12 @@
 mod store;
 mod worst_case;
 
-use super::error::CliError;
-use super::jobs::Jobs;
-use super::named::library::LibraryOptions;
-use super::output::{self, Output};
-use super::own_numbers::{OwnNumberOptions, fits_envelopes, options, yours};
-use super::stop::stop_runs_on_ctrl_c;
+use crate::error::CliError;
+use crate::options::jobs::Jobs;
+use crate::options::named::library::LibraryOptions;
+use crate::options::overrides::{OwnNumberOptions, fits_envelopes, options, yours};
+use crate::output::{self, Output, note};
+use crate::stop::stop_runs_on_ctrl_c;
 use clap::builder::{ArgPredicate, PossibleValue, PossibleValuesParser};
 use clap::{Args, value_parser};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
@@ -39,7 +39,7 @@ fn max_probes(measures: usize) -> u64 {
 /// Measures how much of each fault a lock tolerates, compared with what it promises.
 #[derive(Args, Debug)]
 #[command(mut_arg("pause", |pause| pause.help("Longest pause that you expect; the output shows whether each lock tolerates it")))]
-pub(super) struct Envelope {
+pub(crate) struct Envelope {
     /// Locks to measure [default: all]
     #[arg(value_name = "LOCK")]
     protocols: Vec<String>,
@@ -122,7 +122,7 @@ impl Envelope {
         let registry = self.library.select(&[&self.protocols[..], &self.protocol].concat())?;
         fits_envelopes(&self.numbers.numbers(), &self.faults(), &registry)?;
         for text in registry.entries().iter().filter_map(LimitTable::version_note) {
-            super::note(self.quiet, &text);
+            note(self.quiet, &text);
         }
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let html = self.html.as_deref().map(Output::at).transpose()?;
@@ -134,7 +134,7 @@ impl Envelope {
         )?;
         let known = store.check(&registry, &stop);
         if known > 0 {
-            super::note(self.quiet, &format!("resuming with {known} saved measurements"));
+            note(self.quiet, &format!("resuming with {known} saved measurements"));
         }
         stop_runs_on_ctrl_c(&stop)?;
         let (rows, missing) = self.measure(&registry, &store, &stop);
@@ -144,7 +144,7 @@ impl Envelope {
                 Some(_) => "run the same command to resume",
                 None => "use `--state FILE` to make the command resumable",
             };
-            super::note(self.quiet, &format!("interrupted; {on}"));
+            note(self.quiet, &format!("interrupted; {on}"));
         }
         let envelope = EnvelopeReport {
             schema: SCHEMA.to_owned(),

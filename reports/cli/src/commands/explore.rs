@@ -1,7 +1,8 @@
 //! `locklab explore`: serves an interactive state explorer.
 
-use super::{check, note};
+use super::check;
 use crate::error::CliError;
+use crate::output::note;
 use clap::{Args, value_parser};
 use locklab_formats::exit::Exit;
 use locklab_formats::{explorer, html};
@@ -11,7 +12,7 @@ use tiny_http::{Header, Method, Request, Response, Server};
 
 /// Opens the explorer.
 #[derive(Args, Debug)]
-pub(super) struct Explore {
+pub(crate) struct Explore {
     /// Lock to explore
     #[arg(value_name = "LOCK")]
     protocol: String,

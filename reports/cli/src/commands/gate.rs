@@ -5,23 +5,23 @@ mod runs;
 mod searches;
 mod test_reports;
 
-use super::error::CliError;
-use super::jobs::Jobs;
-use super::join::Join;
-use super::named::library::LibraryOptions;
-use super::output::{self, Output};
-use super::require::Require;
-use super::stop::{end_on_ctrl_c, stop_runs_on_ctrl_c};
-use super::{heading, note, parse_report, read_text, saved_test};
+use crate::error::CliError;
+use crate::input::{parse_report, read_text, saved_test};
+use crate::options::jobs::Jobs;
+use crate::options::join::Join;
+use crate::options::named::library::LibraryOptions;
+use crate::options::require::Require;
+use crate::output::{self, Output, baseline_changes, heading, note};
+use crate::stop::{end_on_ctrl_c, stop_runs_on_ctrl_c};
 use clap::Args;
 use locklab_formats::exit::Exit;
 use locklab_formats::gate::{
-    Baseline, BaselineChange, ChangeReason, Findings, GateVerdict, Syncs, Tolerances, check_whole,
+    Baseline, BaselineChange, Findings, GateVerdict, Syncs, Tolerances, check_whole,
 };
 use locklab_formats::junit::gate_junit;
 use locklab_formats::markdown::gate_markdown;
 use locklab_formats::report::{Report, ReportVerdict};
-use locklab_formats::terminal::{Terminal, TextStyle};
+use locklab_formats::terminal::Terminal;
 use locklab_formats::visible::visible_path;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::Registry;
@@ -38,7 +38,7 @@ const MAX_LISTED: usize = 20;
 
 /// Compares results with a baseline and fails on regressions.
 #[derive(Args, Debug)]
-pub(super) struct Gate {
+pub(crate) struct Gate {
     /// The baseline: the locks, scenarios and seeds to run, their known results, and tolerances. For
     /// `test`, an earlier report
     #[arg(long, value_name = "FILE")]
@@ -200,7 +200,7 @@ impl Gate {
                 locks
             }
         };
-        crate::named::warn_unless_repeatable(registry.entries());
+        crate::options::named::warn_unless_repeatable(registry.entries());
         let runner = Runner { registry, stop: &stop, quiet: self.quiet };
         let mut report = saved.unwrap_or_else(|| runner.run(baseline));
         if stop.load(Ordering::Relaxed) {
@@ -274,7 +274,7 @@ impl Gate {
             return String::new();
         }
         let shown = if self.all { changes.len() } else { changes.len().min(MAX_LISTED) };
-        let mut page = heading(terminal, title) + &listed(&changes[..shown], terminal);
+        let mut page = heading(terminal, title) + &baseline_changes(&changes[..shown], terminal);
         if shown < changes.len() {
             let _ = writeln!(page, "and {} more; `--all` shows them\n", changes.len() - shown);
         }
@@ -302,31 +302,4 @@ impl Gate {
         }
         page
     }
-}
-
-/// Lists changes, one per line, grouped by lock and scenario.
-pub(super) fn listed(changes: &[BaselineChange], terminal: &Terminal) -> String {
-    let mut page = String::new();
-    for group in changes.chunk_by(|one, other| one.place() == other.place()) {
-        let _ = writeln!(page, "{}", terminal.paint(TextStyle::Bold, &group[0].place()));
-        for change in group {
-            let BaselineChange { what, was, is, note, .. } = change;
-            let what = what.as_deref().unwrap_or("");
-            let note = note.as_ref().map(|note| format!("  ({note})")).unwrap_or_default();
-            let text = format!("  {:<11} {what:<17} {was} -> {is}{note}", change.why.name());
-            let style = match change.why {
-                why if why.is_regression() => TextStyle::Bad,
-                ChangeReason::Better => TextStyle::Good,
-                _ => TextStyle::Plain,
-            };
-            let _ = writeln!(page, "{}", terminal.paint(style, &terminal.wrap(&text, 32)));
-            if let Some(replay) = &change.replay
-                && change.why.is_regression()
-            {
-                let _ = writeln!(page, "              {replay}");
-            }
-        }
-        page.push('\n');
-    }
-    page
 }

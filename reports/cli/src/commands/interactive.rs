@@ -1,8 +1,8 @@
 //! `locklab serve` and `locklab client`: run a lock service interactively.
 
-use super::error::CliError;
-use super::named;
-use super::output;
+use crate::error::CliError;
+use crate::options::named;
+use crate::output;
 use clap::{Args, value_parser};
 use locklab_formats::exit::Exit;
 use locklab_protocols::contract::{Erased, Protocol};
@@ -39,7 +39,7 @@ impl Service {
 
 /// Runs one server of a lock service locally until Ctrl-C.
 #[derive(Args, Debug)]
-pub(super) struct Serve {
+pub(crate) struct Serve {
     #[command(flatten)]
     service: Service,
     /// ID of this server, starting at 1
@@ -82,7 +82,7 @@ impl Serve {
 
 /// Interactive client for a service started with `locklab serve`.
 #[derive(Args, Debug)]
-pub(super) struct Client {
+pub(crate) struct Client {
     #[command(flatten)]
     service: Service,
     /// ID of this client; must be unique among running clients

@@ -1,8 +1,8 @@
 //! `locklab judge`: checks a lock history that was recorded elsewhere.
 
-use super::error::CliError;
-use super::output::{self, Output};
-use super::read_file;
+use crate::error::CliError;
+use crate::input::read_file;
+use crate::output::{self, Output};
 use clap::{Args, ValueEnum};
 use locklab_formats::exit::Exit;
 use locklab_formats::html;
@@ -33,7 +33,7 @@ const MAX_QUOTED_LINE: usize = 300;
 
 /// Checks a lock history that was recorded elsewhere.
 #[derive(Args, Debug)]
-pub(super) struct Judge {
+pub(crate) struct Judge {
     /// The history file, or `-` for standard input
     file: PathBuf,
     /// The format of the file [default: detected from its content]

@@ -1,13 +1,13 @@
 //! `locklab lease`: measures the trade-off between pause tolerance and takeover time.
 
-use super::deployment::DeploymentOptions;
-use super::error::CliError;
-use super::named::library::{LibraryOptions, is_library};
-use super::named::product_notes;
-use super::output::{self, Output};
-use super::own_numbers::{SystemOptions, fits_lease};
-use super::play;
-use super::stop::end_on_ctrl_c;
+use crate::error::CliError;
+use crate::options::deployment::DeploymentOptions;
+use crate::options::named::library::{LibraryOptions, is_library};
+use crate::options::named::product_notes;
+use crate::options::overrides::{SystemOptions, fits_lease};
+use crate::output::{self, Output, note};
+use crate::runs;
+use crate::stop::end_on_ctrl_c;
 use clap::{Args, value_parser};
 use locklab_formats::advice::{LimitTable, TradeOff};
 use locklab_formats::deployment::options;
@@ -39,7 +39,7 @@ const ROWS: usize = 6;
 /// Measures the trade-off between pause tolerance and takeover time for several lease durations.
 /// Without `--hold`, a job takes up to an hour if its lease is renewed, and a second if not.
 #[derive(Args, Debug)]
-pub(super) struct Lease {
+pub(crate) struct Lease {
     /// Locks to measure [default: ttl]
     #[arg(value_name = "LOCK")]
     protocols: Vec<String>,
@@ -78,7 +78,7 @@ impl Lease {
             pairs.extend(self.leases(lock)?.into_iter().map(|lease| (lock, lease)));
         }
         for text in registry.entries().iter().filter_map(LimitTable::version_note) {
-            super::note(self.quiet, &text);
+            note(self.quiet, &text);
         }
         for warning in
             pairs.iter().filter_map(|(lock, lease)| TradeOff::lease_warning(lock, *lease))
@@ -88,7 +88,7 @@ impl Lease {
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let page = self.html.as_deref().map(Output::at).transpose()?;
         end_on_ctrl_c()?;
-        let bar = play::bar(self.quiet, "leases");
+        let bar = runs::bar(self.quiet, "leases");
         bar.set_length(pairs.len() as u64);
         let rows = pairs.par_iter().map(|(lock, lease)| self.row(lock, *lease));
         let rows = rows.inspect(|_| bar.inc(1)).collect();
@@ -120,7 +120,7 @@ impl Lease {
     /// Returns a row with the worst evidence for the lock.
     fn row(&self, lock: &RegisteredLock, lease: Duration) -> LeaseRow {
         let note = |text: &str| {
-            super::note(self.quiet, &format!("{}, lease {}: {text}", lock.name(), span(lease)))
+            note(self.quiet, &format!("{}, lease {}: {text}", lock.name(), span(lease)))
         };
         let conditions =
             Conditions { lease: Some(lease), product_timeouts: true, ..Conditions::default() };

@@ -1,7 +1,7 @@
 //! `locklab list`: lists locks, scenarios, guarantees, faults, goals and settings.
 
-use super::error::CliError;
-use super::output;
+use crate::error::CliError;
+use crate::output;
 use clap::{Args, ValueEnum};
 use locklab_formats::exit::Exit;
 use locklab_formats::terminal::{Terminal, TextStyle};
@@ -19,7 +19,7 @@ use serde::Serialize;
 /// Lists locks, scenarios and other built-in items.
 #[derive(Args, Debug)]
 #[command(arg_required_else_help = true)]
-pub(super) struct List {
+pub(crate) struct List {
     /// What to list
     what: ListKind,
     /// With `settings`, list only the settings of this lock

@@ -1,8 +1,9 @@
 //! `locklab live`: runs built-in locks as local processes.
 
-use super::error::CliError;
-use super::output::{self, Output};
-use super::{named, note, on_ctrl_c, run::shown};
+use crate::error::CliError;
+use crate::options::named;
+use crate::output::{self, Output, note, story_line};
+use crate::stop::on_ctrl_c;
 use clap::{Args, value_parser};
 use locklab_formats::ReplayCommands;
 use locklab_formats::exit::Exit;
@@ -30,7 +31,7 @@ const LONGEST_SOAK: Duration = Duration::from_secs(24 * 3600);
 
 /// Runs a lock as local processes, in real time.
 #[derive(Args, Debug)]
-pub(super) struct Live {
+pub(crate) struct Live {
     /// Lock to run [default with --all or --bench: every lock]
     #[arg(value_name = "LOCK", required_unless_present_any = ["all", "bench"])]
     protocol: Option<String>,
@@ -208,7 +209,7 @@ impl Live {
         let mut page = format!("{}\n\n", terminal.paint(TextStyle::Bold, &title));
         if !self.quiet && !self.soak {
             for line in story {
-                page += &shown(line, terminal);
+                page += &story_line(line, terminal);
             }
             page.push('\n');
         }

@@ -3,12 +3,14 @@
 mod released;
 mod system;
 
-use super::deployment::DeploymentOptions;
-use super::error::CliError;
-use super::output::{self, Output};
-use super::own_numbers::OwnNumberOptions;
-use super::stop::stop_runs_on_ctrl_c;
-use super::{named, read_text};
+use crate::error::CliError;
+use crate::input::read_text;
+use crate::options::deployment::DeploymentOptions;
+use crate::options::named;
+use crate::options::overrides::OwnNumberOptions;
+use crate::output::{self, Output, note};
+use crate::runs;
+use crate::stop::stop_runs_on_ctrl_c;
 use clap::{Args, value_parser};
 use locklab_formats::ReplayCommands;
 use locklab_formats::exit::Exit;
@@ -31,7 +33,7 @@ const LIGHTEST: u32 = 10;
 /// Measures the throughput and acquire latency of each lock.
 #[derive(Args, Debug)]
 #[command(mut_arg("pause", |arg| arg.hide(true)), mut_arg("clock_rate", |arg| arg.hide(true)))]
-pub(super) struct Load {
+pub(crate) struct Load {
     /// Locks to measure [default: all]
     #[arg(value_name = "LOCK")]
     protocols: Vec<String>,
@@ -113,7 +115,7 @@ impl Load {
         stop_runs_on_ctrl_c(&stop)?;
         let (curves, missing) = self.curves(&registry, &situations, &stop)?;
         if missing > 0 {
-            super::note(self.quiet, "stopped");
+            note(self.quiet, "stopped");
         }
         load.missing = (missing > 0).then_some(missing);
         load.curves = curves;
@@ -223,12 +225,12 @@ impl Load {
         }
         if !left_out.is_empty() {
             let names: Vec<&str> = left_out.into_iter().collect();
-            super::note(
+            note(
                 self.quiet,
                 &format!("skipped because the scenario does not apply: {}", names.join(", ")),
             );
         }
-        let bar = super::play::bar(self.quiet, "curves");
+        let bar = runs::bar(self.quiet, "curves");
         bar.set_length(pairs.len() as u64);
         let found = pairs.par_iter().map(|(entry, situation)| {
             let Situation { place, groups, .. } = **situation;

@@ -1,11 +1,14 @@
 //! `locklab merge`: merges the shards of a comparison, search or test.
 
-use super::error::CliError;
-use super::output::{self, Output};
-use super::output_files::{OpenOutputFiles, OutputFiles};
-use super::report::Format;
-use super::stop::end_on_ctrl_c;
-use super::{file_kinds, parse_report, read_text};
+#[cfg(unix)]
+mod test_reports;
+
+use crate::error::CliError;
+use crate::file_kinds;
+use crate::input::{parse_report, read_text};
+use crate::output::report_files::{OpenOutputFiles, OutputFiles};
+use crate::output::{self, Format, Output, note};
+use crate::stop::end_on_ctrl_c;
 use clap::{Args, value_parser};
 use locklab_formats::exit::Exit;
 use locklab_formats::outcomes::SearchedReport;
@@ -21,7 +24,7 @@ const OF_A_SEARCH: &str = "locklab/search/";
 /// Merges the shards of a comparison or search into the report that an unsharded run would produce.
 /// Also sums complete searches with different first seeds.
 #[derive(Args, Debug)]
-pub(super) struct Merge {
+pub(crate) struct Merge {
     /// Reports or search summaries of all shards, in any order, or the summaries of several
     /// complete searches
     #[arg(value_name = "REPORT", required = true)]
@@ -43,7 +46,7 @@ pub(super) struct Merge {
 }
 
 /// A file and its text. Each is read once, because it may be a pipe, and only when it is parsed.
-pub(super) type Part<'a> = Result<(&'a Path, String), CliError>;
+type Part<'a> = Result<(&'a Path, String), CliError>;
 
 impl Merge {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
@@ -62,7 +65,7 @@ impl Merge {
                     "`--min-seed` does not apply to reports of `test`\n  help: remove the option",
                 ));
             }
-            return crate::test::merge::merge(parts, &json, &outputs, terminal);
+            return test_reports::merge(parts, &json, &outputs, terminal);
         }
         let is_of_a_search = match schema {
             Some(schema) => schema.starts_with(OF_A_SEARCH),
@@ -129,7 +132,7 @@ impl Merge {
         let merged = SearchedReport::merge(shards).map_err(CliError::asked)?;
         json.write(|file| file.write_all(merged.to_json().as_bytes()));
         outputs.write(&merged.report, merged.searches.as_ref(), &[]);
-        super::note(self.quiet, &format!("merged {} shards", self.parts.len()));
+        note(self.quiet, &format!("merged {} shards", self.parts.len()));
         output::print(&Format::Table.render(&merged, terminal));
         Ok(Exit::of(&merged.report))
     }
@@ -152,7 +155,7 @@ impl Merge {
         let whole = summary::merge(summaries).map_err(CliError::asked)?;
         json.write(|file| file.write_all(whole.to_json().as_bytes()));
         outputs.write_search(&whole);
-        super::note(self.quiet, &format!("merged {} shards", self.parts.len()));
+        note(self.quiet, &format!("merged {} shards", self.parts.len()));
         let whole = &*visible_record(&whole);
         let findings = whole.findings.iter().map(|finding| finding.sentence(whole.runs) + "\n");
         output::print(&(findings.collect::<String>() + &whole.conclusion(terminal)));

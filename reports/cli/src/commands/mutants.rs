@@ -2,9 +2,9 @@
 
 mod rows;
 
-use super::error::CliError;
-use super::output::{self, Output};
-use super::{note, on_ctrl_c};
+use crate::error::CliError;
+use crate::output::{self, Output, note};
+use crate::stop::on_ctrl_c;
 use clap::{Args, value_parser};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use locklab_formats::exit::Exit;
@@ -30,7 +30,7 @@ use std::time::Duration;
 
 /// Seeds known bugs into the locks and checks that they are caught.
 #[derive(Args, Debug)]
-pub(super) struct Mutants {
+pub(crate) struct Mutants {
     /// Test only this mutant (repeatable) [default: all]
     #[arg(long, value_name = "ID")]
     only: Vec<String>,

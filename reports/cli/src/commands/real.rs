@@ -4,13 +4,14 @@ mod against_model;
 mod list;
 mod results;
 
-use super::adapter_options::{self, AdapterOptions, lease};
-use super::error::CliError;
-use super::named::library::STANDARD_SCENARIOS;
-use super::output::{self, Output};
-use super::output_files::OutputFiles;
-use super::require::Require;
-use super::{named, note, on_ctrl_c};
+use crate::error::CliError;
+use crate::options::adapter::{self, AdapterOptions, lease};
+use crate::options::named;
+use crate::options::named::library::STANDARD_SCENARIOS;
+use crate::options::require::Require;
+use crate::output::report_files::OutputFiles;
+use crate::output::{self, Output, note};
+use crate::stop::on_ctrl_c;
 use clap::{Args, value_parser};
 use locklab_formats::ReplayCommands;
 use locklab_formats::exit::Exit;
@@ -31,7 +32,7 @@ const OTHER_SERVER_SCENARIOS: [&str; 3] = ["calm", "leader-gone", "leader-gone-u
 
 /// Tests a lock library on real servers under injected faults.
 #[derive(Args, Debug)]
-pub(super) struct Real {
+pub(crate) struct Real {
     /// A shipped adapter (see `--list`), or the path to an adapter directory or executable
     #[arg(required_unless_present_any = ["all", "list", "against_model"])]
     adapter: Option<String>,
@@ -304,7 +305,7 @@ impl Real {
         let is_it = |called: &&String| self.scenario(called).is_ok_and(|one| one.name == scenario);
         let called = self.scenarios.iter().find(is_it).map_or(scenario, String::as_str);
         command += &format!(" --scenario {called}");
-        command += &adapter_options::arguments(&self.options.to_map());
+        command += &adapter::arguments(&self.options.to_map());
         for (option, time) in [("lease", self.lease), ("for", self.lasts)] {
             if let Some(time) = time {
                 command += &format!(" --{option} {}ms", time.as_millis());

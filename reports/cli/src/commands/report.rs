@@ -1,22 +1,20 @@
 //! `locklab report`: converts a saved report to any format.
 
-use super::error::CliError;
-use super::join::Join;
-use super::output::Output;
-use super::output_files::OutputFiles;
-use super::stop::end_on_ctrl_c;
-use super::{output, parse_report, read_text, saved_test};
-use clap::{Args, ValueEnum};
+use crate::error::CliError;
+use crate::input::{parse_report, read_text, saved_test};
+use crate::options::join::Join;
+use crate::output::report_files::OutputFiles;
+use crate::output::{self, Format, Output, note};
+use crate::stop::end_on_ctrl_c;
+use clap::Args;
 use locklab_formats::exit::Exit;
-use locklab_formats::outcomes::SearchedReport;
-use locklab_formats::tables::{searched_comparison, searched_in_short};
 use locklab_formats::terminal::Terminal;
 use locklab_formats::{markdown, test_report};
 use std::path::PathBuf;
 
 /// Shows a saved report.
 #[derive(Args, Debug)]
-pub(super) struct Report {
+pub(crate) struct Report {
     /// Report written by the `--json` option of `compare`, `run`, `test`, `real` or `live`
     #[arg(value_name = "REPORT.json")]
     report: PathBuf,
@@ -30,32 +28,6 @@ pub(super) struct Report {
     /// Output format
     #[arg(long, value_enum, default_value = "table")]
     format: Format,
-}
-
-/// The format of printed results.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
-pub(super) enum Format {
-    /// A summary table and any unexpected results. For scenarios that you name, the same as `details`
-    Table,
-    /// All tables: guarantees, violations by scenario, and costs
-    Details,
-    /// The full report as JSON
-    Json,
-    /// Markdown for a pull request comment
-    Markdown,
-}
-
-impl Format {
-    /// Renders a report in this format.
-    pub(super) fn render(self, results: &SearchedReport, terminal: &Terminal) -> String {
-        let SearchedReport { report, searches } = results;
-        match self {
-            Self::Table => searched_in_short(report, searches.as_ref(), terminal),
-            Self::Details => searched_comparison(report, searches.as_ref(), terminal),
-            Self::Json => results.to_json(),
-            Self::Markdown => markdown::full_markdown(report, searches.as_ref(), &[]),
-        }
-    }
 }
 
 impl Report {
@@ -87,7 +59,7 @@ impl Report {
         open.write(report, saved.searches.as_ref(), &[]);
         output::print(&self.format.render(&saved, terminal));
         if let Some(shard) = &report.shard {
-            super::note(
+            note(
                 false,
                 &format!(
                     "this is only shard {} of {}; use `merge` to combine all shards",

@@ -2,17 +2,17 @@
 
 mod cell;
 
-use super::deployment::{self, DeploymentOptions};
-use super::error::CliError;
-use super::jobs::Jobs;
-use super::named::library::LibraryOptions;
-use super::output::{self, Output};
-use super::own_numbers::OwnNumberOptions;
-use super::play::play;
-use super::require::Require;
-use super::run_budget::BudgetOptions;
-use super::stop::stop_runs_on_ctrl_c;
-use super::{heading, named, note};
+use crate::error::CliError;
+use crate::options::deployment::{self, DeploymentOptions};
+use crate::options::jobs::Jobs;
+use crate::options::named;
+use crate::options::named::library::LibraryOptions;
+use crate::options::overrides::OwnNumberOptions;
+use crate::options::require::Require;
+use crate::options::run_budget::BudgetOptions;
+use crate::output::{self, Output, heading, note, story_line};
+use crate::runs::run_all;
+use crate::stop::stop_runs_on_ctrl_c;
 use clap::builder::PossibleValuesParser;
 use clap::{Args, value_parser};
 use locklab_formats::ReplayCommands;
@@ -30,7 +30,7 @@ use locklab_scenarios::recorded_run::{RecordedRun, RepeatableRun};
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::sim::text::parse_duration;
-use locklab_scenarios::story::{self, ALL_TIME, LineKind, StoryDetail, StoryLine};
+use locklab_scenarios::story::{self, ALL_TIME, StoryDetail, StoryLine};
 use locklab_scenarios::suite::Comparison;
 use locklab_scenarios::trace;
 use std::ops::RangeInclusive;
@@ -41,7 +41,7 @@ use std::time::Duration;
 
 /// Runs one scenario with one lock.
 #[derive(Args, Debug)]
-pub(super) struct Run {
+pub(crate) struct Run {
     /// Built-in scenario name, path to a scenario file, or a row in the table of `compare`
     scenario: String,
     /// Lock to run, optionally with settings, as in `raft:servers=3,lease=30s`
@@ -149,7 +149,7 @@ impl Pair<'_> {
 impl Run {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         #[cfg(unix)]
-        if let Some(file) = crate::test::scenario::ScriptedFile::load(&self.scenario)? {
+        if let Some(file) = super::test::scenario::ScriptedFile::load(&self.scenario)? {
             return match self.unscripted_option() {
                 Some(option) => Err(CliError::Asked(format!(
                     "{option} does not apply to a file with `[[session]]` or `application`, which has its own seed \
@@ -305,7 +305,7 @@ impl Run {
     ) -> Result<Exit, CliError> {
         let Pair { registry, lock, scenario, calls, .. } = pair;
         let found =
-            play(registry, std::slice::from_ref(scenario), Seeds::all(1, count), self.quiet)?;
+            run_all(registry, std::slice::from_ref(scenario), Seeds::all(1, count), self.quiet)?;
         let report = pair.report(&found, Seeds::all(1, count));
         files.write_json(&report);
         let seeds = if count == 1 { "seed 1".to_owned() } else { format!("seeds 1 to {count}") };
@@ -396,7 +396,7 @@ impl Run {
         }
         page.push('\n');
         let mut tell = |line: &StoryLine| {
-            page += &shown(line, terminal);
+            page += &story_line(line, terminal);
             if page.len() > PRINTED {
                 output::print(&std::mem::take(&mut page));
             }
@@ -425,17 +425,4 @@ fn storage_line(fencing: Fencing, has_tokens: bool) -> &'static str {
             "Fencing: the storage rejects reads and writes with a stale token."
         }
     }
-}
-
-/// One line of a story, wrapped below its text.
-pub(super) fn shown(line: &StoryLine, terminal: &Terminal) -> String {
-    let paint = match line.mark {
-        LineKind::Event => TextStyle::Plain,
-        LineKind::Consequence => TextStyle::Notable,
-        LineKind::Fault => TextStyle::Fault,
-        LineKind::Break => TextStyle::Bad,
-        LineKind::Fold => TextStyle::Dim,
-    };
-    let text = terminal.wrap(&line.to_string(), StoryLine::TEXT_COLUMN);
-    format!("{}\n", terminal.paint(paint, &text))
 }

@@ -2,15 +2,14 @@
 
 mod page;
 
-use super::adapter_options::lease;
-use super::error::CliError;
-use super::jobs::Jobs;
-use super::named::library::{self, LibraryOptions};
-use super::note;
-use super::output::{self, Output};
-use super::own_numbers::fits_lease;
-use super::run_budget::BudgetOptions;
-use super::stop::{runs_are_made, stop_runs_on_ctrl_c};
+use crate::error::CliError;
+use crate::options::adapter::lease;
+use crate::options::jobs::Jobs;
+use crate::options::named::library::{self, LibraryOptions};
+use crate::options::overrides::fits_lease;
+use crate::options::run_budget::BudgetOptions;
+use crate::output::{self, Output, note};
+use crate::stop::{runs_are_made, stop_runs_on_ctrl_c};
 use clap::{Args, value_parser};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use locklab_formats::exit::Exit;
@@ -38,7 +37,7 @@ const USUAL_TIME: Duration = Duration::from_secs(60);
 
 /// Searches random scenarios for violations of promised guarantees.
 #[derive(Args, Debug)]
-pub(super) struct Search {
+pub(crate) struct Search {
     /// Locks to test [default: all]
     #[arg(value_name = "LOCK")]
     locks: Vec<String>,

@@ -1,9 +1,8 @@
 //! `locklab completions` and `locklab man`: generate shell completions and man pages.
 
-use super::argument_hints::visible_commands;
-use super::command;
-use super::error::CliError;
-use super::output;
+use super::visible_commands;
+use crate::error::CliError;
+use crate::output;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 use clap_complete::Shell;
@@ -14,14 +13,14 @@ use locklab_scenarios::sim::names::unknown;
 
 /// Prints a shell completion script.
 #[derive(Args, Debug)]
-pub(super) struct Completions {
+pub(crate) struct Completions {
     /// Shell to generate completions for
     shell: Shell,
 }
 
 /// Prints a man page.
 #[derive(Args, Debug)]
-pub(super) struct ManPage {
+pub(crate) struct ManPage {
     /// Command to document [default: `locklab` itself]
     command: Option<String>,
 }
@@ -50,17 +49,22 @@ fn with_names(command: clap::Command) -> clap::Command {
 }
 
 impl Completions {
-    pub(super) fn run(&self) -> Result<Exit, CliError> {
+    pub(super) fn run(&self, definition: clap::Command) -> Result<Exit, CliError> {
         let mut text = Vec::new();
-        clap_complete::generate(self.shell, &mut with_names(command()), program::name(), &mut text);
+        clap_complete::generate(
+            self.shell,
+            &mut with_names(definition),
+            program::name(),
+            &mut text,
+        );
         output::print(&String::from_utf8_lossy(&text));
         Ok(Exit::Fine)
     }
 }
 
 impl ManPage {
-    pub(super) fn run(&self) -> Result<Exit, CliError> {
-        let mut all = command().disable_help_subcommand(true);
+    pub(super) fn run(&self, definition: clap::Command) -> Result<Exit, CliError> {
+        let mut all = definition.disable_help_subcommand(true);
         all.build();
         let command = match &self.command {
             None => all,

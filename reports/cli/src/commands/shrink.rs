@@ -1,11 +1,11 @@
 //! `locklab shrink`: minimizes a recorded failure.
 
-use super::error::CliError;
-use super::named;
-use super::named::library::{self, LibraryOptions};
-use super::on_ctrl_c;
-use super::output;
-use super::run_budget::BudgetOptions;
+use crate::error::CliError;
+use crate::options::named;
+use crate::options::named::library::{self, LibraryOptions};
+use crate::options::run_budget::BudgetOptions;
+use crate::output;
+use crate::stop::on_ctrl_c;
 use clap::Args;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use locklab_formats::exit::Exit;
@@ -19,7 +19,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Shrinks a recorded failure.
 #[derive(Args, Debug)]
-pub(super) struct Shrink {
+pub(crate) struct Shrink {
     /// Directory of a saved failure, such as findings/raft-lease-kept; its files are overwritten
     #[arg(value_name = "DIR")]
     folder: PathBuf,
@@ -39,7 +39,7 @@ impl Shrink {
     pub(super) fn run(&self) -> Result<Exit, CliError> {
         output::folder_at(&self.folder)?;
         #[cfg(unix)]
-        if let Some(exit) = crate::test::artifact::shrink(&self.folder, &self.library, self.runs)? {
+        if let Some(exit) = super::test::artifact::shrink(&self.folder, &self.library, self.runs)? {
             return Ok(exit);
         }
         let shelf = self.library.for_artifact(&self.folder)?;

@@ -7,18 +7,17 @@ pub(super) mod artifact;
 pub(super) mod endpoint;
 mod failure;
 mod import;
-pub(super) mod merge;
 mod reporter;
 mod requirements;
 pub(super) mod scenario;
 
-use super::adapter_options::{AdapterOptions, Variables, lease};
-use super::error::CliError;
-use super::jobs::Jobs;
-use super::named::library::{Use, find_library, new_site, open_library};
-use super::output::{self, Output};
-use super::require::Require;
-use super::stop::stop_runs_on_ctrl_c;
+use crate::error::CliError;
+use crate::options::adapter::{AdapterOptions, Variables, lease};
+use crate::options::jobs::Jobs;
+use crate::options::named::library::{Use, find_library, new_site, open_library};
+use crate::options::require::Require;
+use crate::output::{self, Output};
+use crate::stop::stop_runs_on_ctrl_c;
 use accepted::Accepted;
 use clap::{Args, value_parser};
 use locklab_formats::exit::Exit;
@@ -38,7 +37,7 @@ use std::time::Duration;
 
 /// Finds bugs in a lock library.
 #[derive(Args, Debug)]
-pub(super) struct Test {
+pub(crate) struct Test {
     /// A shipped adapter (see `locklab real --list`), or the path of an adapter directory or
     /// executable, or a directory with an app.toml
     adapter: String,
@@ -111,7 +110,7 @@ fn short_lease(text: &str) -> Result<Duration, String> {
 }
 
 /// The report, in which the findings and rows of an application also name their `invariant`.
-fn json(report: &TestReport) -> String {
+pub(super) fn json(report: &TestReport) -> String {
     if !report.is_of_application() {
         return serde_json::to_string_pretty(report).expect("a report can be written as JSON")
             + "\n";

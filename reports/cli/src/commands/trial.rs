@@ -1,8 +1,8 @@
 //! `locklab trial`: runs one mutation trial, with JSON input and output. `locklab mutants` invokes
 //! it in mutated builds.
 
-use super::error::CliError;
-use super::output;
+use crate::error::CliError;
+use crate::output;
 use locklab_formats::exit::Exit;
 use locklab_mutation_testing::trial::TrialTask;
 

@@ -5,10 +5,11 @@ mod limits;
 mod page;
 mod store;
 
-use super::adapter_options::option;
-use super::error::CliError;
-use super::stop::stop_runs_on_ctrl_c;
-use super::{note, output, read_text};
+use crate::error::CliError;
+use crate::input::read_text;
+use crate::options::adapter::option;
+use crate::output::{self, note};
+use crate::stop::stop_runs_on_ctrl_c;
 use clap::{Args, value_parser};
 use locklab_formats::exit::Exit;
 use locklab_formats::merge::Shard;
@@ -25,7 +26,7 @@ use store::Store;
 
 /// Compares product profiles with the real libraries.
 #[derive(Args, Debug)]
-pub(super) struct Validate {
+pub(crate) struct Validate {
     /// Products to validate [default: all that have an adapter]
     #[arg(value_name = "PRODUCT")]
     products: Vec<String>,

@@ -1,7 +1,7 @@
 //! A saved report of `locklab test`, as the input of `report` and `gate`.
 
-use super::error::CliError;
-use super::file_kinds;
+use crate::error::CliError;
+use crate::file_kinds;
 use locklab_scenarios::test_report::{SCHEMA, TestReport};
 use std::path::Path;
 
@@ -9,12 +9,12 @@ use std::path::Path;
 const KIND: &str = "a report of `test`";
 
 /// Returns true if this is the text of such a report, of any version.
-pub(super) fn is_one(text: &str) -> bool {
+pub(crate) fn is_one(text: &str) -> bool {
     file_kinds::schema_of(text.as_bytes()).is_some_and(|it| it.starts_with("locklab/test/"))
 }
 
 /// Parses the text of a file.
-pub(super) fn parse(path: &Path, text: &str) -> Result<TestReport, CliError> {
+pub(crate) fn parse(path: &Path, text: &str) -> Result<TestReport, CliError> {
     if let Some(schema) = file_kinds::schema_of(text.as_bytes()).filter(|it| it != SCHEMA) {
         let why = format!("it has schema `{schema}`; this version reads `{SCHEMA}`");
         return Err(CliError::unfit(KIND, path, &why));

@@ -2,12 +2,12 @@
 
 mod scenarios;
 
-pub(super) use scenarios::{apply, put_into, put_into_built_in};
+pub(crate) use scenarios::{apply, put_into, put_into_built_in};
 
-use super::error::CliError;
-use super::named::{self, library};
-use super::output;
-use super::own_numbers::{HEADING, fits_locks};
+use crate::error::CliError;
+use crate::options::named::{self, library};
+use crate::options::overrides::{HEADING, fits_locks};
+use crate::output;
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use locklab_formats::deployment::options;
@@ -20,28 +20,28 @@ use std::sync::Arc;
 /// Describes a deployment.
 #[derive(Args, Clone, Debug)]
 #[command(next_help_heading = HEADING)]
-pub(super) struct DeploymentOptions {
+pub(crate) struct DeploymentOptions {
     /// Your deployment, as a scenario file without faults: workload, network, regions, disks and
     /// lock settings. The other options of this group edit it
     #[arg(long, value_name = "FILE")]
-    pub(super) system: Option<String>,
+    pub(crate) system: Option<String>,
     /// Regions of the servers, assigned round-robin: `zone-1` to `zone-3`, or `america`, `europe`
     /// and `asia`. With --rtt, regions can have any names, and that is the time between them
     #[arg(long, value_name = "PLACES", value_delimiter = ',', value_parser = NonEmptyStringValueParser::new())]
-    pub(super) servers_in: Vec<String>,
+    pub(crate) servers_in: Vec<String>,
     /// Regions of the clients, assigned round-robin; `load` measures each one separately. Nodes
     /// that you do not place are in `zone-1` or `america`, or with --rtt in the first region
     #[arg(long, value_name = "PLACES", value_delimiter = ',', value_parser = NonEmptyStringValueParser::new())]
-    pub(super) clients_in: Vec<String>,
+    pub(crate) clients_in: Vec<String>,
 }
 
 impl DeploymentOptions {
-    pub(super) fn is_given(&self) -> bool {
+    pub(crate) fn is_given(&self) -> bool {
         self.system.is_some() || !self.servers_in.is_empty() || !self.clients_in.is_empty()
     }
 
     /// Puts locks into the deployment, and warns of what they or the command cannot use.
-    pub(super) fn deploy(
+    pub(crate) fn deploy(
         &self,
         registry: Registry,
         numbers: OwnNumbers,
@@ -78,7 +78,7 @@ fn read(path: &str, registry: &Registry, usage: Usage) -> Result<Arc<SystemFile>
 }
 
 /// Checks that a lock can run in its deployment.
-pub(super) fn check(lock: &RegisteredLock) -> Result<(), CliError> {
+pub(crate) fn check(lock: &RegisteredLock) -> Result<(), CliError> {
     let deployment = lock.deployment();
     if deployment.is_empty() {
         return Ok(());
@@ -93,13 +93,4 @@ pub(super) fn check(lock: &RegisteredLock) -> Result<(), CliError> {
             options(deployment).trim()
         ))),
     }
-}
-
-/// Rewords an error in a scenario that a deployment has changed. Its place is in no file.
-pub(super) fn unfit(deployment: &Deployment, error: &CliError) -> CliError {
-    let why = match error {
-        CliError::Scenario(error) => error.message().to_owned(),
-        other => other.to_string(),
-    };
-    CliError::Asked(format!("with `{}`: {why}", options(deployment).trim()))
 }

@@ -1,13 +1,13 @@
 //! `--jobs`: how many runs are made at once.
 
-use super::error::CliError;
+use crate::error::CliError;
 use clap::{Args, value_parser};
 
 /// The usual stack size of a main thread, whose work moves to a thread of the pool.
 const STACK_BYTES: usize = 8 << 20;
 
 #[derive(Args, Debug)]
-pub(super) struct Jobs {
+pub(crate) struct Jobs {
     /// Number of threads [default: one per core]
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
@@ -15,7 +15,7 @@ pub(super) struct Jobs {
 
 impl Jobs {
     /// Runs a command, whose parallel work then uses this many threads.
-    pub(super) fn limit<T: Send>(
+    pub(crate) fn limit<T: Send>(
         &self,
         command: impl FnOnce() -> Result<T, CliError> + Send,
     ) -> Result<T, CliError> {

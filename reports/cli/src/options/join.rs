@@ -1,7 +1,8 @@
 //! Adds model-checking results to a report.
 
-use super::error::CliError;
-use super::{note, read_text};
+use crate::error::CliError;
+use crate::input::read_text;
+use crate::output::note;
 use clap::Args;
 use locklab_formats::checks;
 use locklab_formats::report::{JoinResult, Report};
@@ -10,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 /// Model-checking results to add to a report.
 #[derive(Args, Debug)]
-pub(super) struct Join {
+pub(crate) struct Join {
     /// Include model-checking results from a file written by `check --json` (repeatable). Locks
     /// that are not in the report are skipped
     #[arg(long = "check", value_name = "CHECK.json")]
@@ -19,7 +20,7 @@ pub(super) struct Join {
 
 impl Join {
     /// Rejects `--check` for a report of `locklab test`.
-    pub(super) fn reject_for_test(&self) -> Result<(), CliError> {
+    pub(crate) fn reject_for_test(&self) -> Result<(), CliError> {
         match self.checks.is_empty() {
             true => Ok(()),
             false => {
@@ -29,7 +30,7 @@ impl Join {
     }
 
     /// The checks join this report.
-    pub(super) fn to(&self, report: &mut Report, quiet: bool) -> Result<(), CliError> {
+    pub(crate) fn to(&self, report: &mut Report, quiet: bool) -> Result<(), CliError> {
         for path in &self.checks {
             let joined = report.join(load(path)?).map_err(|why| {
                 CliError::File(format!("cannot add `{}` to the report: {why}", visible_path(path)))

@@ -1,11 +1,12 @@
 //! Resolves the lock and scenario names given on the command line.
 
 mod hints;
-pub(super) mod library;
-pub(super) mod product_notes;
+pub(crate) mod library;
+pub(crate) mod product_notes;
+pub(crate) mod table;
 
-use super::error::CliError;
-use super::output;
+use crate::error::CliError;
+use crate::output;
 use locklab_formats::ReplayCommands;
 use locklab_formats::advice::{find_danger, usual_dangers};
 use locklab_formats::terminal::many;
@@ -26,12 +27,12 @@ use std::path::Path;
 const SHOWN: usize = 8;
 
 /// Returns the lock with this name or alias.
-pub(super) fn lock(name: &str) -> Result<&'static RegisteredLock, CliError> {
+pub(crate) fn lock(name: &str) -> Result<&'static RegisteredLock, CliError> {
     program::locks().entry(name).map_err(|error| hints::not_a_lock(name, error))
 }
 
 /// Like [`lock`], for the model checker, whose configurations have their own settings.
-pub(super) fn modelled_lock(name: &str) -> Result<&'static RegisteredLock, CliError> {
+pub(crate) fn modelled_lock(name: &str) -> Result<&'static RegisteredLock, CliError> {
     let lock = lock(name)?;
     if lock.preset().is_none() {
         return Ok(lock);
@@ -44,7 +45,7 @@ pub(super) fn modelled_lock(name: &str) -> Result<&'static RegisteredLock, CliEr
 }
 
 /// Warns of each of the user's locks whose runs do not repeat.
-pub(super) fn warn_unless_repeatable<'a>(locks: impl IntoIterator<Item = &'a RegisteredLock>) {
+pub(crate) fn warn_unless_repeatable<'a>(locks: impl IntoIterator<Item = &'a RegisteredLock>) {
     for lock in locks.into_iter().filter(|lock| lock.is_own()) {
         if let Some(divergence) = Divergence::of_lock(lock) {
             output::tell(&format!("warning: `{}` is {divergence}.", lock.name()));
@@ -53,18 +54,18 @@ pub(super) fn warn_unless_repeatable<'a>(locks: impl IntoIterator<Item = &'a Reg
 }
 
 /// Returns a registry that contains only this lock.
-pub(super) fn only(name: &str) -> Result<Registry, CliError> {
+pub(crate) fn only(name: &str) -> Result<Registry, CliError> {
     warn_unless_repeatable([lock(name)?]);
     program::locks().only(&[name]).map_err(CliError::asked)
 }
 
 /// Returns these locks in the order of the registry, or all locks if none is named.
-pub(super) fn protocols(names: &[String]) -> Result<Registry, CliError> {
+pub(crate) fn protocols(names: &[String]) -> Result<Registry, CliError> {
     protocols_in(names, None)
 }
 
 /// As [`protocols`], with only the notes that apply under the lock settings of this scenario.
-pub(super) fn protocols_in(
+pub(crate) fn protocols_in(
     names: &[String],
     scenario: Option<&Scenario>,
 ) -> Result<Registry, CliError> {
@@ -95,7 +96,7 @@ pub(super) fn protocols_in(
 }
 
 /// Returns the named scenarios without duplicates, or all built-in ones, and their replay commands.
-pub(super) fn scenarios(
+pub(crate) fn scenarios(
     names: &[String],
     registry: &Registry,
 ) -> Result<(Vec<Scenario>, ReplayCommands), CliError> {
@@ -125,7 +126,7 @@ fn default_scenarios(registry: &Registry) -> Result<Vec<Scenario>, CliError> {
     let mut all = standard.collect::<Result<Vec<_>, _>>()?;
     let dangers = [false, true].into_iter().flat_map(usual_dangers).map(|danger| danger.scenario);
     let others = match library::only_in(registry) {
-        true => crate::questions::scenarios(registry),
+        true => table::scenarios(registry),
         false => built_in_scenarios(registry).into_iter().chain(dangers).collect(),
     };
     for scenario in others {
@@ -137,14 +138,14 @@ fn default_scenarios(registry: &Registry) -> Result<Vec<Scenario>, CliError> {
 }
 
 /// Returns the catalogue, and the scenarios of the table that `compare` prints.
-pub(super) fn built_in_scenarios(registry: &Registry) -> Vec<Scenario> {
+pub(crate) fn built_in_scenarios(registry: &Registry) -> Vec<Scenario> {
     let all = guests::catalogue_for(registry).into_iter();
-    all.chain(registry.async_scenarios()).chain(crate::questions::scenarios(registry)).collect()
+    all.chain(registry.async_scenarios()).chain(table::scenarios(registry)).collect()
 }
 
 /// Warns about each setting of a scenario file that one of these locks ignores or adjusts. The
 /// verdict is then about a different system than the file describes, so `--quiet` does not hide this.
-pub(super) fn warn_of_lacked_settings<'a>(
+pub(crate) fn warn_of_lacked_settings<'a>(
     (file, scenario): (&Path, &Scenario),
     locks: impl IntoIterator<Item = &'a RegisteredLock>,
 ) {
@@ -156,7 +157,7 @@ pub(super) fn warn_of_lacked_settings<'a>(
 }
 
 /// Rejects `run LOCK SCENARIO`, in which the two arguments are swapped.
-pub(super) fn check_order(first: &str, second: &str) -> Result<(), CliError> {
+pub(crate) fn check_order(first: &str, second: &str) -> Result<(), CliError> {
     let locks = program::locks();
     let swapped = locks.entry(first).is_ok()
         && locks.entry(second).is_err()
@@ -170,7 +171,7 @@ pub(super) fn check_order(first: &str, second: &str) -> Result<(), CliError> {
 }
 
 /// Checks that a scenario is for a lock.
-pub(super) fn meets(scenario: &Scenario, lock: &dyn AnyLock) -> Result<(), CliError> {
+pub(crate) fn meets(scenario: &Scenario, lock: &dyn AnyLock) -> Result<(), CliError> {
     let Some(why) = scenario.why_not_for(lock) else { return Ok(()) };
     let (scenario, protocol) = (&scenario.name, lock.name());
     Err(CliError::Asked(format!("scenario `{scenario}` does not apply to `{protocol}`: {why}")))
@@ -178,11 +179,11 @@ pub(super) fn meets(scenario: &Scenario, lock: &dyn AnyLock) -> Result<(), CliEr
 
 /// The locks and scenarios of a comparison.
 #[derive(Debug)]
-pub(super) struct Chosen {
-    pub(super) registry: Registry,
-    pub(super) scenarios: Vec<Scenario>,
+pub(crate) struct Chosen {
+    pub(crate) registry: Registry,
+    pub(crate) scenarios: Vec<Scenario>,
     /// The locks and scenarios that are left out, in a sentence.
-    pub(super) left_out: Option<String>,
+    pub(crate) left_out: Option<String>,
 }
 
 /// Drops the locks and scenarios that would have no run, unless the user named them.
@@ -190,7 +191,7 @@ pub(super) struct Chosen {
 /// # Errors
 ///
 /// If no scenario applies to any lock.
-pub(super) fn those_that_meet(
+pub(crate) fn those_that_meet(
     (registry, locks_are_named): (Registry, bool),
     (mut scenarios, scenarios_are_named): (Vec<Scenario>, bool),
 ) -> Result<Chosen, CliError> {
@@ -249,12 +250,12 @@ fn with_products(registry: &Registry, scenarios: &[Scenario]) -> Result<Registry
 }
 
 /// Validates a scenario again after options have changed it.
-pub(super) fn checked(scenario: Scenario, registry: &Registry) -> Result<Scenario, CliError> {
+pub(crate) fn checked(scenario: Scenario, registry: &Registry) -> Result<Scenario, CliError> {
     Ok(scenario.checked(&readers(registry))?)
 }
 
 /// Like [`checked`], for a scenario that may come from a file whose warnings were already printed.
-pub(super) fn checked_leniently(
+pub(crate) fn checked_leniently(
     scenario: &Scenario,
     registry: &Registry,
 ) -> Result<Scenario, CliError> {
@@ -271,13 +272,13 @@ fn budgeted(scenario: Scenario, registry: &Registry) -> Result<Scenario, CliErro
 }
 
 /// Returns the locks that a scenario is read for.
-pub(super) fn readers(registry: &Registry) -> KnownLocks<'_> {
+pub(crate) fn readers(registry: &Registry) -> KnownLocks<'_> {
     KnownLocks::of_program().for_registry(registry)
 }
 
 /// Finds a built-in scenario by name, or reads a scenario file. Warns if one of these locks ignores
 /// a setting of the file.
-pub(super) fn scenario(
+pub(crate) fn scenario(
     name: &str,
     registry: &Registry,
     calls: &mut ReplayCommands,
@@ -291,7 +292,7 @@ pub(super) fn scenario(
 
 /// As [`scenario`], for a caller that runs none of the simulated locks.
 #[cfg(unix)]
-pub(super) fn scenario_for_real_locks(
+pub(crate) fn scenario_for_real_locks(
     name: &str,
     calls: &mut ReplayCommands,
 ) -> Result<Scenario, CliError> {
@@ -299,7 +300,7 @@ pub(super) fn scenario_for_real_locks(
 }
 
 /// As [`scenario`], without warnings.
-pub(super) fn find_scenario(
+pub(crate) fn find_scenario(
     name: &str,
     registry: &Registry,
     calls: &mut ReplayCommands,

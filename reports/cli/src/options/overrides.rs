@@ -1,24 +1,25 @@
 //! Options that override the timing values of scenarios.
 
-use super::deployment::unfit;
-use super::error::CliError;
-use super::{named, output};
+use crate::error::CliError;
+use crate::options::named;
+use crate::output;
 use clap::Args;
 use locklab_protocols::text::percent::Percent;
+use locklab_scenarios::deployment::Deployment;
 use locklab_scenarios::envelope::ScalableFault;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
 use locklab_scenarios::scenario::{OwnNumbers, Scenario};
 use locklab_scenarios::sim::text::parse_duration;
 use std::time::Duration;
 
-pub(super) use locklab_formats::deployment::number_options as options;
+pub(crate) use locklab_formats::deployment::number_options as options;
 
-pub(super) const HEADING: &str = "Scenario overrides";
+pub(crate) const HEADING: &str = "Scenario overrides";
 
 /// Overrides for the workload, network and clocks.
 #[derive(Args, Clone, Debug)]
 #[command(next_help_heading = HEADING)]
-pub(super) struct SystemOptions {
+pub(crate) struct SystemOptions {
     /// How long a client holds the lock
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     hold: Option<Duration>,
@@ -33,7 +34,7 @@ pub(super) struct SystemOptions {
 /// Overrides for the system, the lease and the pause duration.
 #[derive(Args, Clone, Debug)]
 #[command(next_help_heading = HEADING)]
-pub(super) struct OwnNumberOptions {
+pub(crate) struct OwnNumberOptions {
     /// Lease duration, for locks that use leases
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     lease: Option<Duration>,
@@ -44,7 +45,7 @@ pub(super) struct OwnNumberOptions {
     pause: Option<Duration>,
 }
 
-pub(super) fn clock_rate(text: &str) -> Result<Percent, String> {
+pub(crate) fn clock_rate(text: &str) -> Result<Percent, String> {
     let rate: Percent = text.parse()?;
     if rate.ppm() == 0 || rate >= Percent::ALL {
         return Err("clock drift must be greater than 0% and less than 100%".to_owned());
@@ -54,7 +55,7 @@ pub(super) fn clock_rate(text: &str) -> Result<Percent, String> {
 
 impl SystemOptions {
     /// Returns the overrides, with this lease.
-    pub(super) fn with_lease(&self, lease: Option<Duration>) -> OwnNumbers {
+    pub(crate) fn with_lease(&self, lease: Option<Duration>) -> OwnNumbers {
         let Self { hold, rtt, clock_rate } = *self;
         let clock_rate = clock_rate.map(Percent::to_field);
         OwnNumbers { lease, hold, round_trip: rtt, pause: None, clock_rate }
@@ -63,18 +64,18 @@ impl SystemOptions {
 
 impl OwnNumberOptions {
     /// Returns the overrides.
-    pub(super) fn numbers(&self) -> OwnNumbers {
+    pub(crate) fn numbers(&self) -> OwnNumbers {
         OwnNumbers { pause: self.pause, ..self.system.with_lease(self.lease) }
     }
 
     /// Returns the overrides without the pause, which is the size of a fault.
-    pub(super) fn conditions(&self) -> OwnNumbers {
+    pub(crate) fn conditions(&self) -> OwnNumbers {
         self.system.with_lease(self.lease)
     }
 }
 
 /// Checks that some of these locks can have the numbers, and warns of those that cannot.
-pub(super) fn fits_locks(numbers: &OwnNumbers, registry: &Registry) -> Result<(), CliError> {
+pub(crate) fn fits_locks(numbers: &OwnNumbers, registry: &Registry) -> Result<(), CliError> {
     let lacking = registry.entries().iter().filter(|lock| !lock.has_lease());
     let lacking: Vec<&str> = lacking.map(RegisteredLock::name).collect();
     if numbers.lease.is_none() || lacking.is_empty() {
@@ -88,7 +89,7 @@ pub(super) fn fits_locks(numbers: &OwnNumbers, registry: &Registry) -> Result<()
 }
 
 /// Checks that these locks can have a lease.
-pub(super) fn fits_lease(lease: Duration, registry: &Registry) -> Result<(), CliError> {
+pub(crate) fn fits_lease(lease: Duration, registry: &Registry) -> Result<(), CliError> {
     let numbers = OwnNumbers { lease: Some(lease), ..OwnNumbers::default() };
     fits_locks(&numbers, registry)?;
     let scenario = numbers.put_into(Scenario::default());
@@ -98,7 +99,7 @@ pub(super) fn fits_lease(lease: Duration, registry: &Registry) -> Result<(), Cli
 }
 
 /// Checks that each number has a part in the envelope over some of these faults, and that the locks can have them.
-pub(super) fn fits_envelopes(
+pub(crate) fn fits_envelopes(
     numbers: &OwnNumbers,
     overs: &[ScalableFault],
     registry: &Registry,
@@ -118,7 +119,19 @@ pub(super) fn fits_envelopes(
     Ok(())
 }
 
-pub(super) fn no_lease() -> CliError {
+/// Rewords an error in a scenario that a deployment has changed. Its place is in no file.
+pub(crate) fn unfit(deployment: &Deployment, error: &CliError) -> CliError {
+    let why = match error {
+        CliError::Scenario(error) => error.message().to_owned(),
+        other => other.to_string(),
+    };
+    CliError::Asked(format!(
+        "with `{}`: {why}",
+        locklab_formats::deployment::options(deployment).trim()
+    ))
+}
+
+pub(crate) fn no_lease() -> CliError {
     CliError::Asked(
         "`--lease` has no effect: the selected locks do not use a lease in the selected scenarios"
             .to_owned(),
@@ -126,7 +139,7 @@ pub(super) fn no_lease() -> CliError {
 }
 
 /// Returns the overrides, except the one that is being varied.
-pub(super) fn conditions(numbers: &OwnNumbers, over: ScalableFault) -> OwnNumbers {
+pub(crate) fn conditions(numbers: &OwnNumbers, over: ScalableFault) -> OwnNumbers {
     let clock_rate = match over {
         // Each clock has one rate.
         ScalableFault::ClockRate
@@ -146,7 +159,7 @@ pub(super) fn conditions(numbers: &OwnNumbers, over: ScalableFault) -> OwnNumber
 }
 
 /// Returns the size that the overrides give a fault.
-pub(super) fn yours(numbers: &OwnNumbers, over: ScalableFault) -> Option<u64> {
+pub(crate) fn yours(numbers: &OwnNumbers, over: ScalableFault) -> Option<u64> {
     let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     match over {
         ScalableFault::Pause => numbers.pause.map(millis),
@@ -167,7 +180,7 @@ pub(super) fn yours(numbers: &OwnNumbers, over: ScalableFault) -> Option<u64> {
 
 #[cfg(unix)]
 impl OwnNumberOptions {
-    pub(super) fn is_given(&self) -> bool {
+    pub(crate) fn is_given(&self) -> bool {
         let SystemOptions { hold, rtt, clock_rate } = self.system;
         self.lease.or(self.pause).or(hold).or(rtt).is_some() || clock_rate.is_some()
     }

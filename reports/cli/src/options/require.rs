@@ -1,7 +1,7 @@
 //! `--require`: guarantees that must hold, whether or not the lock promises them.
 
-use super::error::CliError;
-use super::output;
+use crate::error::CliError;
+use crate::output;
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use locklab_protocols::contract::Guarantee;
@@ -13,7 +13,7 @@ static NAMES: LazyLock<Vec<String>> =
     LazyLock::new(|| GuaranteeName::all().map(|name| name.to_string()).collect());
 
 #[derive(Args, Debug)]
-pub(super) struct Require {
+pub(crate) struct Require {
     /// Fail if this guarantee is violated, even where the lock does not promise it; repeat the
     /// option or separate names with commas. See `locklab list guarantees`
     #[arg(long = "require", value_name = "GUARANTEE", value_delimiter = ',', value_parser = guarantee(), hide_possible_values = true)]
@@ -28,18 +28,18 @@ fn guarantee() -> impl TypedValueParser<Value = GuaranteeName> {
 }
 
 /// The guarantees that scenarios must keep.
-pub(super) struct Required(pub(super) Vec<Guarantee>);
+pub(crate) struct Required(pub(crate) Vec<Guarantee>);
 
 impl Required {
     /// Adds the requirements to a scenario.
-    pub(super) fn apply(&self, scenario: Scenario) -> Scenario {
+    pub(crate) fn apply(&self, scenario: Scenario) -> Scenario {
         self.0.iter().copied().fold(scenario, Scenario::require)
     }
 }
 
 impl Require {
     /// The requirements for scenarios, which check a part of a guarantee by checking all of it.
-    pub(super) fn for_scenarios(&self) -> Result<Required, CliError> {
+    pub(crate) fn for_scenarios(&self) -> Result<Required, CliError> {
         let mut guarantees = Vec::new();
         for &name in &self.names {
             let guarantee = name.guarantee();
@@ -60,7 +60,7 @@ impl Require {
     }
 
     /// The requirements for `locklab test` and its reports.
-    pub(super) fn for_test(&self) -> Result<&[GuaranteeName], CliError> {
+    pub(crate) fn for_test(&self) -> Result<&[GuaranteeName], CliError> {
         match self.names.iter().find(|name| !name.is_checked_by_test()) {
             None => Ok(&self.names),
             Some(name) => Err(CliError::Asked(format!(

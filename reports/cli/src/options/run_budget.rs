@@ -6,7 +6,7 @@ use locklab_scenarios::scenario::RunBudget;
 
 /// Per-run limits that override those of the scenario.
 #[derive(Args, Debug)]
-pub(super) struct BudgetOptions {
+pub(crate) struct BudgetOptions {
     /// Stop each run after N events, overriding the scenario's limit. Guarantees not yet violated
     /// are reported as unknown
     #[arg(long, alias = "most-events", value_name = "N")]
@@ -21,7 +21,7 @@ pub(super) struct BudgetOptions {
 
 impl BudgetOptions {
     /// Adds these limits to the replay commands.
-    pub(super) fn add_to(&self, calls: &mut ReplayCommands) {
+    pub(crate) fn add_to(&self, calls: &mut ReplayCommands) {
         let both = [("events", self.max_events), ("memory", self.max_memory)];
         let options =
             both.into_iter().filter_map(|(what, max)| Some(format!(" --max-{what} {}", max?)));
@@ -29,7 +29,7 @@ impl BudgetOptions {
     }
 
     /// Returns the limits that were given.
-    pub(super) fn budget(&self) -> RunBudget {
+    pub(crate) fn budget(&self) -> RunBudget {
         RunBudget { most_events: self.max_events, most_memory: self.max_memory }
     }
 }

@@ -3,7 +3,6 @@
 use super::unfinished::Unfinished;
 use super::{UNREAD, claims, lost, tell};
 use crate::error::CliError;
-use crate::is_pipe;
 use locklab_formats::visible::visible_path;
 use std::ffi::OsStr;
 use std::fs::{self, File};
@@ -226,4 +225,15 @@ fn beside(path: &Path) -> Result<NamedTempFile, ErrorKind> {
     }
     // The name of the new file means nothing to anybody.
     builder.tempfile_in(folder_of(path)).map_err(|error| error.kind())
+}
+
+#[cfg(unix)]
+pub(crate) fn is_pipe(path: &Path) -> bool {
+    use std::os::unix::fs::FileTypeExt;
+    path.metadata().is_ok_and(|data| data.file_type().is_fifo())
+}
+
+#[cfg(not(unix))]
+pub(crate) fn is_pipe(_: &Path) -> bool {
+    false
 }

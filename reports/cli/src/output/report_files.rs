@@ -1,7 +1,7 @@
 //! The files that a report can be written to.
 
-use super::error::CliError;
-use super::output::Output;
+use crate::error::CliError;
+use crate::output::Output;
 use clap::Args;
 use locklab_formats::outcomes::Searches;
 use locklab_formats::report::Report;
@@ -12,7 +12,7 @@ use std::path::PathBuf;
 
 /// Output files for a report.
 #[derive(Args, Debug)]
-pub(super) struct OutputFiles {
+pub(crate) struct OutputFiles {
     /// Write a self-contained HTML report to FILE
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
@@ -26,7 +26,7 @@ pub(super) struct OutputFiles {
 
 /// The same, made sure of before the work begins.
 #[derive(Debug)]
-pub(super) struct OpenOutputFiles {
+pub(crate) struct OpenOutputFiles {
     html: Option<Output>,
     junit: Option<Output>,
     markdown: Option<Output>,
@@ -34,7 +34,7 @@ pub(super) struct OpenOutputFiles {
 
 impl OutputFiles {
     /// Makes sure that the files can be written.
-    pub(super) fn open(&self) -> Result<OpenOutputFiles, CliError> {
+    pub(crate) fn open(&self) -> Result<OpenOutputFiles, CliError> {
         let at = |path: &Option<PathBuf>| path.as_deref().map(Output::at).transpose();
         Ok(OpenOutputFiles {
             html: at(&self.html)?,
@@ -46,13 +46,13 @@ impl OutputFiles {
 
 impl OpenOutputFiles {
     /// Returns two flags: some file needs a report, and it needs the stories of failures.
-    pub(super) fn wants(&self) -> (bool, bool) {
+    pub(crate) fn wants(&self) -> (bool, bool) {
         let stories = self.html.is_some();
         (stories || self.junit.is_some() || self.markdown.is_some(), stories)
     }
 
     /// Writes them, with the searches behind the table and the errors of the runs that failed.
-    pub(super) fn write(&self, report: &Report, searches: Option<&Searches>, errors: &[String]) {
+    pub(crate) fn write(&self, report: &Report, searches: Option<&Searches>, errors: &[String]) {
         let html = |report: &Report| html::searched_report(report, searches);
         let junit = |report: &Report| junit::junit_with_errors(report, errors);
         let markdown = |report: &Report| markdown::full_markdown(report, searches, errors);
@@ -60,12 +60,12 @@ impl OpenOutputFiles {
     }
 
     /// Writes them for a report of `locklab test`.
-    pub(super) fn write_test(&self, report: &TestReport) {
+    pub(crate) fn write_test(&self, report: &TestReport) {
         self.render(report, [&html::test_report, &test_report::junit, &markdown::test_markdown]);
     }
 
     /// Writes them for the summary of a search.
-    pub(super) fn write_search(&self, summary: &Summary) {
+    pub(crate) fn write_search(&self, summary: &Summary) {
         let html = |summary: &Summary| html::search(summary, None);
         self.render(summary, [&html, &junit::search_junit, &markdown::search_markdown]);
     }

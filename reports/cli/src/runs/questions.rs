@@ -1,22 +1,22 @@
-//! The scenarios behind the table of `compare`, and the run behind each of its cells.
+//! The runs behind the table of `compare`.
 
 mod searches;
 
-pub(super) use searches::Plan;
+pub(crate) use searches::Plan;
 
-use crate::deployment;
 use crate::error::CliError;
-use crate::named::{self, library};
-use crate::play::Pairs;
+use crate::options::deployment;
+use crate::options::named::table::runs_case;
+use crate::options::named::{self, library};
+use crate::runs::Pairs;
 use locklab_formats::ReplayCommands;
 use locklab_formats::advice::LimitTable;
 use locklab_formats::outcomes::Answer;
 use locklab_formats::report::{Report, ReportContext, Seeds};
-use locklab_protocols::contract::Fencing;
 use locklab_protocols::text::parse_duration;
 use locklab_scenarios::any_lock::hosted::Host;
-use locklab_scenarios::catalogue::{self, guests::MAX_COMPARED};
-use locklab_scenarios::questions::{self, COST, FixedCase, Question, Setup};
+use locklab_scenarios::catalogue;
+use locklab_scenarios::questions::{COST, Question, Setup};
 use locklab_scenarios::registry::{RegisteredLock, Registry};
 use locklab_scenarios::scenario::{LEASE, Scenario, SettingsTable};
 use locklab_scenarios::story::span;
@@ -31,32 +31,8 @@ const DECISIVE_SETTINGS: [&str; 3] = ["expiry", "keepalive", "persist"];
 /// The longest lease for which a comparison searches all limits of a cluster.
 const LONG_LEASE: Duration = Duration::from_secs(120);
 
-/// Returns true if these locks are few enough for one table.
-pub(super) fn fit_a_table(locks: &Registry) -> bool {
-    locks.entries().len() <= MAX_COMPARED
-}
-
-/// Returns the scenarios of the table; none if the locks are too many.
-pub(super) fn scenarios(locks: &Registry) -> Vec<Scenario> {
-    let all = Question::ALL.into_iter().flat_map(|question| scenarios_of(question, locks));
-    if fit_a_table(locks) { all.chain(questions::find(COST, None)).collect() } else { Vec::new() }
-}
-
-fn scenarios_of(question: Question, locks: &Registry) -> impl Iterator<Item = Scenario> {
-    let cases = question.fixed_cases(None).into_iter();
-    let cases = cases.filter(|case| locks.entries().iter().any(|lock| runs_case(lock, case)));
-    cases.map(|case| case.scenario)
-}
-
-/// Returns false for a case that needs tokens which the lock lacks, or that is too slow for it.
-fn runs_case(lock: &RegisteredLock, case: &FixedCase) -> bool {
-    (case.is_basic || !library::is_library(lock.name()))
-        && (case.scenario.fencing == Fencing::None
-            || lock.build(&Scenario::default()).semantics().fenced)
-}
-
 /// Selects each lock's share of the default scenarios. It does not depend on the other locks.
-pub(super) fn default_pairs(
+pub(crate) fn default_pairs(
     locks: &Registry,
     scenarios: &[Scenario],
     calls: &ReplayCommands,
@@ -78,24 +54,24 @@ pub(super) fn default_pairs(
 }
 
 /// Returns true for a default scenario of libraries that simulated locks do not run.
-pub(super) fn is_only_for_libraries(scenario: &str) -> bool {
+pub(crate) fn is_only_for_libraries(scenario: &str) -> bool {
     library::STANDARD_SCENARIOS.contains(&scenario) && !catalogue::contains(scenario)
 }
 
 /// Measures the limits of the simulated locks at the worst timing; `None` if there are none.
-pub(super) fn limits(locks: &Registry) -> Option<LimitTable> {
+pub(crate) fn limits(locks: &Registry) -> Option<LimitTable> {
     let simulated =
         Vec::from_iter(locks.entries().iter().filter(|it| !library::is_library(it.name())));
     (!simulated.is_empty()).then(|| LimitTable::of_locks(&simulated, has_costly_limits))
 }
 
 /// Returns true if a cluster would exchange heartbeats throughout many long trials.
-pub(super) fn has_costly_limits(lock: &RegisteredLock) -> bool {
+pub(crate) fn has_costly_limits(lock: &RegisteredLock) -> bool {
     lock.stated_lease() > Some(LONG_LEASE) && lock.build(&Scenario::default()).servers() > 1
 }
 
 /// Begins the description of each lock in a report with its configuration.
-pub(super) fn state_configurations(report: &mut Report, locks: &Registry) {
+pub(crate) fn state_configurations(report: &mut Report, locks: &Registry) {
     for (described, lock) in report.protocols.iter_mut().zip(locks.entries()) {
         described.about = format!("{}; {}", configuration(lock), described.about);
     }
@@ -132,7 +108,7 @@ fn kind_of_check(fields: &SettingsTable, host: Host) -> Option<&'static str> {
 }
 
 /// Computes one cell as `compare` does by default. The registry has one lock.
-pub(super) fn answer(
+pub(crate) fn answer(
     question: Question,
     registry: &Registry,
     quiet: bool,

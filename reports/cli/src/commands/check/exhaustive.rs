@@ -3,8 +3,8 @@
 use super::beyond::Beyond;
 use super::{Check, Watch, artifacts, chosen};
 use crate::error::CliError;
-use crate::note;
-use crate::output::{self, Output};
+use crate::output::{self, Output, note};
+use crate::stop::on_ctrl_c;
 use locklab_formats::checks::{CheckedConfiguration, FencingTable, ModelReport, THEOREM, page};
 use locklab_formats::exit::Exit;
 use locklab_formats::terminal::Terminal;
@@ -62,7 +62,7 @@ impl Check {
         let json = self.json.as_deref().map(Output::at).transpose()?;
         self.out.as_deref().map_or(Ok(()), output::folder_at)?;
         let stop = Arc::new(AtomicBool::new(false));
-        crate::on_ctrl_c(&stop)?;
+        on_ctrl_c(&stop)?;
         let is_running = || !stop.load(Ordering::Relaxed);
         let (total, locks) = (instances.len() + checks.len(), program::locks().descriptions());
         let (mut report, mut table) = (ModelReport::default(), FencingTable::default());

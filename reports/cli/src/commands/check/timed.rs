@@ -2,8 +2,8 @@
 
 use super::{Check, Watch};
 use crate::error::CliError;
-use crate::note;
-use crate::output::{self, Output};
+use crate::output::{self, Output, note};
+use crate::stop::on_ctrl_c;
 use locklab_formats::borders::{Borders, LockBorder};
 use locklab_formats::checks::THEOREM;
 use locklab_formats::exit::Exit;
@@ -32,7 +32,7 @@ fn chosen(names: &[String]) -> Result<Vec<Box<dyn ErasedBorder>>, CliError> {
                  `--timed`"
             )));
         }
-        crate::named::modelled_lock(name)?;
+        crate::options::named::modelled_lock(name)?;
         let there: Vec<&str> = borders(&program::locks().descriptions())
             .iter()
             .map(|border| border.protocol())
@@ -59,7 +59,7 @@ impl Check {
         let count = searches.len();
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let stop = Arc::new(AtomicBool::new(false));
-        crate::on_ctrl_c(&stop)?;
+        on_ctrl_c(&stop)?;
         let mut report = Borders::default();
         for (place, search) in searches.iter().enumerate() {
             let watch = Watch::new(self.quiet, (place + 1, count), search.protocol());

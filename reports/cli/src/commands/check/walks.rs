@@ -2,8 +2,8 @@
 
 use super::{Check, Watch};
 use crate::error::CliError;
-use crate::note;
-use crate::output::{self, Output};
+use crate::output::{self, Output, note};
+use crate::stop::on_ctrl_c;
 use locklab_formats::checks::moves_with_permits;
 use locklab_formats::exit::Exit;
 use locklab_models::{ModelCheck, SearchProgress, WalkLimits, WalkReport};
@@ -120,7 +120,7 @@ impl Check {
     pub(super) fn run_walks(&self, checks: &[Box<dyn ModelCheck>]) -> Result<Exit, CliError> {
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let stop = Arc::new(AtomicBool::new(false));
-        crate::on_ctrl_c(&stop)?;
+        on_ctrl_c(&stop)?;
         let some_hold = |one: &&dyn ModelCheck| {
             one.watched().iter().any(|guarantee| !one.breaks().contains(guarantee))
         };

@@ -59,7 +59,7 @@ pub(super) fn servers() -> BTreeSet<&'static str> {
 /// ZooKeeper 3.9", and the text can list several products.
 pub(super) fn selected_by(text: &str) -> Result<Locks, CliError> {
     if text.contains(':') {
-        return Ok(vec![crate::named::lock(text)?]);
+        return Ok(vec![crate::options::named::lock(text)?]);
     }
     let is_version =
         |word: &str| word.trim_start_matches('v').starts_with(|c: char| c.is_ascii_digit());

@@ -2,7 +2,7 @@
 
 use super::plan::{Plan, Scope};
 use crate::error::CliError;
-use crate::{play, questions};
+use crate::runs::{self, questions};
 use locklab_formats::advice::LimitTable;
 use locklab_formats::outcomes::{Election, SearchedReport, Searches};
 use locklab_formats::report::{Report, ReportContext};
@@ -32,11 +32,11 @@ impl Plan {
         stop: &AtomicBool,
     ) -> Result<SearchedReport, CliError> {
         let Self { registry, scenarios, calls, .. } = self;
-        let mut suite = play::suite(registry, scenarios, self.seeds);
+        let mut suite = runs::suite(registry, scenarios, self.seeds);
         if let Some(pairs) = &self.pairs {
             suite = suite.only_pairs(pairs);
         }
-        let found = play::run_suite(stop, suite, self.quiet);
+        let found = runs::run_suite(stop, suite, self.quiet);
         let context = ReportContext { registry, scenarios, seeds: self.seeds, calls };
         let mut report = Report { limits, shard: self.shard, ..Report::of(&found, &context) };
         if self.scope == Scope::Table {

@@ -2,11 +2,11 @@
 
 use super::Compare;
 use crate::error::CliError;
-use crate::named::{self, Chosen, library, product_notes};
-use crate::play::Pairs;
-use crate::report::Format;
-use crate::require::Required;
-use crate::{deployment, note, questions};
+use crate::options::deployment;
+use crate::options::named::{self, Chosen, library, product_notes};
+use crate::options::require::Required;
+use crate::output::{Format, note};
+use crate::runs::{Pairs, questions};
 use locklab_formats::ReplayCommands;
 use locklab_formats::deployment::options;
 use locklab_formats::merge::Shard;
@@ -57,7 +57,7 @@ impl Compare {
         let registry = self.select_locks(&names)?;
         let has_named_locks = !names.is_empty() || library::any_in(&registry);
         let scope = match self.scenarios[..] {
-            [] if questions::fit_a_table(&registry) => Scope::Table,
+            [] if named::table::fit_a_table(&registry) => Scope::Table,
             [] if has_named_locks => Scope::ManyLocks,
             [] => Scope::AllLocks,
             _ => Scope::Scenarios,

@@ -2,8 +2,8 @@
 
 use super::plan::Scope;
 use crate::error::CliError;
-use crate::named::{self, library};
-use crate::{deployment, own_numbers};
+use crate::options::named::{self, library};
+use crate::options::{deployment, overrides};
 use locklab_formats::ReplayCommands;
 use locklab_formats::outcomes::Sweep;
 use locklab_protocols::text::parse_duration;
@@ -117,7 +117,7 @@ impl Vary {
             "hold" => numbers.hold.replace(parse_duration(value)?).is_some(),
             "rtt" => numbers.round_trip.replace(parse_duration(value)?).is_some(),
             "pause" => numbers.pause.replace(parse_duration(value)?).is_some(),
-            _ => numbers.clock_rate.replace(own_numbers::clock_rate(value)?.to_field()).is_some(),
+            _ => numbers.clock_rate.replace(overrides::clock_rate(value)?.to_field()).is_some(),
         };
         if was_set { Err(ALSO_SET.to_owned()) } else { Ok(numbers) }
     }

@@ -2,9 +2,9 @@
 
 use super::worst_case::sampled_conditions;
 use crate::error::CliError;
+use crate::input::read_text;
+use crate::options::overrides::options;
 use crate::output::{self, Output};
-use crate::own_numbers::options;
-use crate::read_text;
 use locklab_formats::envelope::{EnvelopeState, ProbeKey};
 use locklab_scenarios::envelope::{Probe, ScalableFault};
 use locklab_scenarios::registry::{RegisteredLock, Registry};

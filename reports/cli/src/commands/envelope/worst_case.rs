@@ -4,8 +4,8 @@
 //! fault that begins at a chosen moment, the envelope also runs a [`LimitSearch`] and reports the
 //! lower of the two limits.
 
-use crate::own_numbers::conditions;
-use crate::{note, output};
+use crate::options::overrides::conditions;
+use crate::output::{self, note};
 use locklab_formats::ReplayCommands;
 use locklab_formats::advice::LimitTable;
 use locklab_formats::envelope::EnvelopeRow;

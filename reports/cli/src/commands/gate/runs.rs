@@ -1,9 +1,9 @@
 //! The runs that the gate makes: those of its baseline, and further seeds where it needs them.
 
 use crate::error::CliError;
-use crate::named::{self, library};
-use crate::play::{self, Pairs};
-use crate::{note, output, questions};
+use crate::options::named::{self, library};
+use crate::output::{self, note};
+use crate::runs::{self, Pairs, questions};
 use locklab_formats::ReplayCommands;
 use locklab_formats::gate::{Baseline, Syncs, suspects};
 use locklab_formats::report::{Report, ReportContext, Seeds};
@@ -44,8 +44,8 @@ impl Runner<'_> {
         let mut pairs = questions::default_pairs(&self.registry, &scenarios, &calls);
         let recorded = baseline.iter().flat_map(|baseline| &baseline.pairs);
         pairs.extend(recorded.map(|pair| (pair.protocol.clone(), pair.scenario.clone())));
-        let suite = play::suite(&self.registry, &scenarios, seeds).only_pairs(&pairs);
-        let found = play::run_suite(self.stop, suite, self.quiet);
+        let suite = runs::suite(&self.registry, &scenarios, seeds).only_pairs(&pairs);
+        let found = runs::run_suite(self.stop, suite, self.quiet);
         self.report(&found, &scenarios, seeds, &calls)
     }
 
@@ -100,7 +100,7 @@ impl Runner<'_> {
         let seeds = Seeds::all(report.seeds.first, runs);
         let range = seeds.first..seeds.end().map_err(CliError::asked)?;
         let suite = Suite::new(&self.registry, &scenarios, range).only_pairs(&pairs);
-        let found = play::run_suite(self.stop, suite, self.quiet);
+        let found = runs::run_suite(self.stop, suite, self.quiet);
         let longer = self.report(&found, &scenarios, seeds, &calls);
         if longer.partial.is_some() {
             return Ok(false);

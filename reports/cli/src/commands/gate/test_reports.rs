@@ -2,8 +2,8 @@
 
 use super::{Gate, Input};
 use crate::error::CliError;
+use crate::input::saved_test;
 use crate::output::{self, Output};
-use crate::saved_test;
 use locklab_formats::exit::Exit;
 use locklab_formats::gate::{TestGate, check_whole_test};
 use locklab_formats::junit::test_gate_junit;

@@ -1,9 +1,9 @@
 //! The system whose throughput `load` measures.
 
 use super::{Load, topology};
-use crate::deployment::unfit;
 use crate::error::CliError;
-use crate::named::{self, product_notes};
+use crate::options::named::{self, product_notes};
+use crate::options::overrides::unfit;
 use locklab_formats::ReplayCommands;
 use locklab_scenarios::deployment::Usage;
 use locklab_scenarios::load::usual_scenario;

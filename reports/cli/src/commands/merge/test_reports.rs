@@ -1,15 +1,16 @@
 //! Merges the JSON reports of the shards of `locklab test`.
 
+use super::Part;
+use crate::commands::test;
 use crate::error::CliError;
-use crate::merge::Part;
+use crate::output::report_files::OpenOutputFiles;
 use crate::output::{self, Output};
-use crate::output_files::OpenOutputFiles;
 use locklab_formats::exit::Exit;
 use locklab_formats::terminal::Terminal;
 use locklab_formats::test_report;
 use locklab_scenarios::test_report::TestReport;
 
-pub(crate) fn merge<'a>(
+pub(super) fn merge<'a>(
     parts: impl Iterator<Item = Part<'a>>,
     json: &Output,
     outputs: &OpenOutputFiles,
@@ -30,7 +31,7 @@ pub(crate) fn merge<'a>(
     if let Some(missing) = (1..=whole.shard_count).find(|shard| !whole.shards.contains(shard)) {
         return Err(CliError::asked(format!("shard {missing}/{} is missing", whole.shard_count)));
     }
-    json.write(|file| file.write_all(super::json(&whole).as_bytes()));
+    json.write(|file| file.write_all(test::json(&whole).as_bytes()));
     outputs.write_test(&whole);
     output::print(&test_report::text(&whole, false, terminal));
     Ok(test_report::exit(&whole))

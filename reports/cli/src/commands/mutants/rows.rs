@@ -1,8 +1,7 @@
 //! Saves each trial result as soon as it is available, so that an interruption loses nothing.
 
 use super::Job;
-use crate::note;
-use crate::output::Output;
+use crate::output::{Output, note};
 use indicatif::ProgressBar;
 use locklab_mutation_testing::attempt::{TrialError, attempt};
 use locklab_mutation_testing::patch::Mutant;

@@ -1,7 +1,8 @@
 //! `locklab real --against-model`: sends the same commands to a real server and its model.
 
 use crate::error::CliError;
-use crate::{note, on_ctrl_c, output};
+use crate::output::{self, note};
+use crate::stop::on_ctrl_c;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use locklab_formats::exit::Exit;
 use locklab_formats::terminal::many;

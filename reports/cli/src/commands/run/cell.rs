@@ -2,7 +2,8 @@
 
 use super::Run;
 use crate::error::CliError;
-use crate::{note, output, questions};
+use crate::output::{self, note};
+use crate::runs::questions;
 use locklab_formats::outcomes::Example;
 use locklab_formats::terminal::Terminal;
 use locklab_scenarios::deployment::Usage;

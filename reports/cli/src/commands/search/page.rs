@@ -1,7 +1,7 @@
 //! The results of a search as text.
 
 use super::Searched;
-use crate::heading;
+use crate::output::heading;
 use locklab_formats::summary::{ProtocolRow, Summary};
 use locklab_formats::terminal::{Terminal, percent};
 use locklab_protocols::spec::Goal;

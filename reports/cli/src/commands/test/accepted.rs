@@ -3,7 +3,7 @@
 pub(super) use locklab_text::accepted::Accepted;
 
 use crate::error::CliError;
-use crate::read_text;
+use crate::input::read_text;
 use std::path::Path;
 
 /// Its name in the directory of an adapter.

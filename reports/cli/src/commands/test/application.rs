@@ -6,9 +6,9 @@ use super::artifact::replay_within;
 use super::import;
 use super::reporter::{Reporter, command, save};
 use crate::error::CliError;
-use crate::named::library::{LibraryOptions, open_application, warn_of_changes};
+use crate::options::named::library::{LibraryOptions, open_application, warn_of_changes};
+use crate::options::replay::ReplayOptions;
 use crate::output;
-use crate::replay::Replay;
 use locklab_formats::exit::Exit;
 use locklab_formats::terminal::Terminal;
 use locklab_formats::test_report;
@@ -123,8 +123,8 @@ pub(super) fn test(
 }
 
 /// Replays a finding. Returns `None` if it is not one of an application.
-pub(super) fn replay(command: &Replay) -> Result<Option<Exit>, CliError> {
-    let Replay { folder: directory, library: options, quiet, .. } = command;
+pub(super) fn replay(command: &ReplayOptions) -> Result<Option<Exit>, CliError> {
+    let ReplayOptions { folder: directory, library: options, quiet, .. } = command;
     let Some(artifact) = ApplicationArtifact::load(directory).map_err(CliError::asked)? else {
         return Ok(None);
     };

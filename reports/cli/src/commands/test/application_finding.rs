@@ -2,7 +2,7 @@
 
 use super::reporter::Subject;
 use crate::error::CliError;
-use crate::named::library::LibraryOptions;
+use crate::options::named::library::LibraryOptions;
 use crate::output;
 use locklab_formats::exit::Exit;
 use locklab_formats::markdown::finding_markdown;

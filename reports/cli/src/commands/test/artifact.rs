@@ -3,9 +3,9 @@
 use super::accepted;
 use super::reporter::{Status, Subject, save};
 use crate::error::CliError;
-use crate::named::library::{LibraryOptions, SHRINK_RUNS};
+use crate::options::named::library::{LibraryOptions, SHRINK_RUNS};
+use crate::options::replay::ReplayOptions;
 use crate::output;
-use crate::replay::Replay;
 use locklab_formats::exit::Exit;
 use locklab_formats::markdown::finding_markdown;
 use locklab_formats::terminal::Terminal;
@@ -62,7 +62,7 @@ fn write(
 /// Calls `replay` with the command's budget, and shows its progress. Returns `None` if the time ends
 /// before the recorded case does.
 pub(super) fn replay_within<T>(
-    command: &Replay,
+    command: &ReplayOptions,
     replay: impl FnOnce(&ReplayLimits<'_>) -> Result<T, RealError>,
 ) -> Result<Option<T>, CliError> {
     let status = Status::new(command.quiet, "running the recorded case");
@@ -82,8 +82,8 @@ pub(super) fn replay_within<T>(
 }
 
 /// Replays the finding in a directory. Returns `None` if it is not one of `locklab test`.
-pub(crate) fn replay(command: &Replay) -> Result<Option<Exit>, CliError> {
-    let Replay { folder: directory, library: options, quiet, .. } = command;
+pub(crate) fn replay(command: &ReplayOptions) -> Result<Option<Exit>, CliError> {
+    let ReplayOptions { folder: directory, library: options, quiet, .. } = command;
     let Some(artifact) = TestArtifact::load(directory).map_err(CliError::asked)? else {
         return super::application::replay(command);
     };

@@ -2,7 +2,8 @@
 
 use super::Test;
 use super::accepted::Accepted;
-use crate::{note, output};
+use crate::input::read_text;
+use crate::output::{self, note};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use locklab_formats::ReplayCommands;
 use locklab_formats::terminal::{is_watched, many};
@@ -137,7 +138,7 @@ fn name(report: &TestReport) -> &str {
 
 /// True if a directory holds a bug with other signatures, from an earlier test or another shard.
 fn holds_another(directory: &Path, finding: &TestFinding) -> bool {
-    let text = crate::read_text(&directory.join("report.txt")).unwrap_or_default();
+    let text = read_text(&directory.join("report.txt")).unwrap_or_default();
     let saved = Vec::from_iter(
         text.lines().filter_map(|it| it.strip_prefix("  Signature \"")?.strip_suffix('"')),
     );

@@ -1,7 +1,6 @@
 //! `locklab test --require`: a limit of the design does not excuse a violation of these guarantees.
 
-use crate::gate::listed;
-use crate::{heading, output};
+use crate::output::{self, baseline_changes, heading};
 use locklab_formats::exit::Exit;
 use locklab_formats::gate::{ChangeReason, TestGate};
 use locklab_formats::junit::test_gate_junit;
@@ -28,7 +27,8 @@ impl Unmet {
     /// Prints them, and returns the exit code.
     pub(super) fn print(&self, terminal: &Terminal) -> Exit {
         let unmet = self.0.regressions();
-        let (title, list) = (heading(terminal, "Unmet requirements"), listed(unmet, terminal));
+        let (title, list) =
+            (heading(terminal, "Unmet requirements"), baseline_changes(unmet, terminal));
         output::print(&format!("\n{title}{}\n", list.trim_end()));
         match unmet.iter().any(|change| change.why == ChangeReason::Breaks) {
             true => Exit::Broken,

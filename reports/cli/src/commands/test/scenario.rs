@@ -1,9 +1,10 @@
 //! `locklab run` with the scenario file of a finding, whose calls and faults are scripted.
 
 use crate::error::CliError;
-use crate::named::library::LibraryOptions;
+use crate::input::read_text;
+use crate::options::named::library::LibraryOptions;
+use crate::output;
 use crate::stop::end_on_ctrl_c;
-use crate::{output, read_text};
 use locklab_formats::exit::Exit;
 use locklab_formats::terminal::Terminal;
 use locklab_formats::test_report;

@@ -2,8 +2,8 @@
 
 use super::library::Library;
 use crate::error::CliError;
-use crate::output::{self, Output};
-use crate::{note, read_text};
+use crate::input::read_text;
+use crate::output::{self, Output, note};
 use locklab_formats::exit::Exit;
 use locklab_formats::merge::Shard;
 use locklab_formats::visible::visible;

@@ -1,8 +1,8 @@
 //! The directory of a validation: `*.jsonl` files with one library run per line, and `results.json`.
 
 use crate::error::CliError;
+use crate::input::read_text;
 use crate::output::Output;
-use crate::read_text;
 use locklab_formats::merge::Shard;
 use locklab_formats::visible::visible_path;
 use locklab_scenarios::validation::{Evidence, Pair, Record};

@@ -1,9 +1,9 @@
 //! Moves scenarios into the deployment of a registry.
 
-use super::unfit;
 use crate::error::CliError;
-use crate::own_numbers::no_lease;
-use crate::{named, output};
+use crate::options::named;
+use crate::options::overrides::{no_lease, unfit};
+use crate::output;
 use locklab_formats::advice::find_danger;
 use locklab_formats::deployment::{describe, options};
 use locklab_formats::{OVERRIDES_SUFFIX, ReplayCommands};

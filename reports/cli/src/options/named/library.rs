@@ -10,9 +10,10 @@ mod used;
 #[cfg(unix)]
 pub(crate) use open::{Use, find_library, new_site, open_application, open_library};
 
-use crate::adapter_options::{self, AdapterOptions, OptionMap};
 use crate::error::CliError;
-use crate::{named, output};
+use crate::options::adapter::{self, AdapterOptions, OptionMap};
+use crate::options::named;
+use crate::output;
 use clap::Args;
 use locklab_formats::ReplayCommands;
 use locklab_formats::terminal::many;
@@ -114,7 +115,7 @@ impl LibraryOptions {
 
     /// Each `--option` as it is written on a command line, after a space.
     pub(crate) fn option_arguments(&self) -> String {
-        adapter_options::arguments(&self.options())
+        adapter::arguments(&self.options())
     }
 
     /// The options of the artifact in this directory, overridden by `--option`.

@@ -1,8 +1,8 @@
 //! The `--option` values with which a failure of a library was found, kept in its directory.
 
-use crate::adapter_options::OptionMap;
 use crate::error::CliError;
-use crate::read_text;
+use crate::input::read_text;
+use crate::options::adapter::OptionMap;
 use std::io;
 use std::path::Path;
 

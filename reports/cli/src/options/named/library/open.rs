@@ -4,9 +4,9 @@
 //! they can select only shipped ones, or paths that the user has [used](super::used) before.
 
 use super::used;
-use crate::adapter_options::{self, OptionMap};
 use crate::error::CliError;
-use crate::output;
+use crate::options::adapter::{self, OptionMap};
+use crate::output::{self, note};
 use locklab_formats::ReplayCommands;
 use locklab_formats::visible::visible;
 use locklab_scenarios::artifact::Programs;
@@ -42,7 +42,7 @@ pub(crate) fn find_library(
 ) -> Result<(real::Adapter, real::Recipe), CliError> {
     let mut adapter = real::adapter(adapter_argument).map_err(CliError::asked)?;
     if !options.is_empty() {
-        adapter.about.about += &format!(" ({})", adapter_options::arguments(&options).trim_start());
+        adapter.about.about += &format!(" ({})", adapter::arguments(&options).trim_start());
     }
     adapter.about.options.extend(options);
     let server = server_argument.or(adapter.about.servers.first().map(String::as_str));
@@ -74,7 +74,7 @@ pub(crate) fn open_library(
     options: OptionMap,
     used_for: Use,
 ) -> Result<VirtualLibrary, CliError> {
-    let option_arguments = adapter_options::arguments(&options);
+    let option_arguments = adapter::arguments(&options);
     let (adapter, recipe) = find_library(adapter_argument, server_argument, options)?;
     let name = VirtualLibrary::name_of(&adapter, &recipe);
     if name.contains(['/', '\0']) {
@@ -187,10 +187,9 @@ pub(crate) fn open_application(
     overrides: Overrides,
     quiet: bool,
 ) -> Result<Application, CliError> {
-    let application = Application::open_with_progress(new_site()?, directory, overrides, &|it| {
-        crate::note(quiet, it)
-    })
-    .map_err(CliError::asked)?;
+    let application =
+        Application::open_with_progress(new_site()?, directory, overrides, &|it| note(quiet, it))
+            .map_err(CliError::asked)?;
     let (directory, servers) = application.sources();
     used::record(&directory, &servers);
     Ok(application)
