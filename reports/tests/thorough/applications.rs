@@ -13,6 +13,7 @@ mod projects;
 mod real_machine;
 mod secrets;
 mod shop;
+mod start_order;
 mod stories;
 
 use shop::{CHECK, HTTP, NO_RETRY, ONCE, Project, WORK, is_installed, skip};

@@ -13,6 +13,7 @@ pub mod parts;
 mod references;
 pub(super) mod requests;
 mod server;
+pub(super) mod start_order;
 pub(super) mod ticks;
 mod user;
 mod variables;

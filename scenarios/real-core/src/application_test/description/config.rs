@@ -273,10 +273,12 @@ impl AppFile {
         let intervals = intervals.chain(self.invariants.iter().map(|it| it.every));
         let times =
             [("duration", self.duration), ("warm_up", self.warm_up), ("recovery", self.recovery)];
+        let health = self.workers.iter().filter_map(|it| it.health_check.as_ref());
         for (key, time) in times
             .into_iter()
             .chain(intervals.map(|it| ("every", it)))
             .chain(self.workers.iter().map(|it| ("grace", it.grace)))
+            .chain(health.flat_map(|it| [("interval", it.interval), ("timeout", it.timeout)]))
         {
             if time.is_some_and(|it| !TIMES.contains(&it)) {
                 return fail(&format!("{key} ="), format!("`{key}` must be from 100ms to 1day"));
@@ -292,6 +294,7 @@ impl AppFile {
         {
             return fail("max_restarts", r#"`max_restarts` needs `restart = "on-failure"`"#.into());
         }
+        super::start_order::check(&self.workers)?;
         self.check_names(recipes)
     }
 

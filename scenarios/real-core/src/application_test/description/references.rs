@@ -101,8 +101,9 @@ impl<'a> Sources<'a> {
     }
 
     fn replace(&self, key: &str, value: &mut Spanned<DeValue<'_>>) -> Result<(), Misfit> {
-        // A variable may be called `file`.
-        if key != "env" && ["expand", "file"].iter().any(|it| value.get_ref().get(it).is_some()) {
+        // A variable or a worker may be called `file`.
+        let has_names = key == "env" || key == "start_after";
+        if !has_names && ["expand", "file"].iter().any(|it| value.get_ref().get(it).is_some()) {
             let text = self.text(typed(value)?).map_err(|why| (value.span(), why))?;
             *value.get_mut() = DeValue::String(text.into());
         }

@@ -4,6 +4,7 @@ use super::config::{Variable, Words};
 use super::context::{Context, Paths};
 use super::mounts::Mounts;
 use super::references::EnvFiles;
+use super::start_order::{Condition, HealthCheck};
 use super::user::User;
 use locklab_sim::text::optional_duration;
 use locklab_virtual_time::Recipients;
@@ -35,6 +36,10 @@ pub(crate) struct WorkerSpec {
     /// Further host names.
     #[serde(default)]
     pub(crate) hosts: Vec<String>,
+    /// What its first start waits for, by the names of other workers.
+    #[serde(default)]
+    pub(crate) start_after: BTreeMap<String, Condition>,
+    pub(crate) health_check: Option<HealthCheck>,
     restart: Option<Restart>,
     /// How often it is restarted after it has failed by itself.
     pub(crate) max_restarts: Option<NonZeroU32>,

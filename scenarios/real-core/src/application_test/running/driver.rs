@@ -6,6 +6,7 @@ mod idle;
 mod invariants;
 mod recovery;
 mod shutdown;
+mod start_order;
 mod starts;
 mod surveys;
 mod traffic;
@@ -13,6 +14,7 @@ mod watch;
 mod workers;
 
 pub(crate) use checks::Mode;
+pub(crate) use start_order::StartOrder;
 pub(crate) use workers::Worker;
 
 use super::case::{Case, Fault};
@@ -159,9 +161,10 @@ impl<'a> Driver<'a> {
     fn tick(&mut self, deadline: Time) -> Result<(), RealError> {
         self.fire_timers()?;
         self.start_workers()?;
+        self.advance_start_order()?;
         self.update_idle_servers();
         let timers = self.next_change().into_iter().chain(self.next_start());
-        let timers = timers.chain(self.next_idle_change());
+        let timers = timers.chain(self.next_idle_change()).chain(self.next_health_check());
         match self.machines.next(timers.fold(deadline, Time::min))? {
             Some(Activity::Message(delivery)) => self.message(&delivery),
             Some(Activity::Output { process, bytes, is_stderr }) => match &mut self.command {

@@ -1,6 +1,6 @@
 //! What has happened in a run.
 
-use super::driver::Worker;
+use super::driver::{StartOrder, Worker};
 use crate::application_test::checking::outcome::Verdict;
 use crate::application_test::description::application::Application;
 use crate::application_test::observation::{Focus, Message, Operation, Recorder};
@@ -66,6 +66,7 @@ pub(crate) struct History {
     pub(crate) jumps: Vec<Time>,
     /// Why the probe ended before it had made and watched all its jumps.
     pub(crate) probe_failure: Option<String>,
+    pub(super) start_order: StartOrder,
     /// How many commands have run on the machine of the checks.
     pub(super) commands: u32,
     /// The traffic of the workers, and that of the checks.

@@ -96,6 +96,7 @@ impl Driver<'_> {
         while self.next_change().is_some() {
             self.advance_with_checks(watch, self.now() + Duration::from_millis(100))?;
         }
+        self.await_start_conditions(watch)?;
         self.await_restarts()?;
         let healed = self.now();
         self.history.healed = healed;

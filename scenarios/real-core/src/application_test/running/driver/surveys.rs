@@ -33,6 +33,7 @@ const BEFORE_JUMPS: Duration = Duration::from_secs(5);
 
 impl Driver<'_> {
     pub(super) fn survey(&mut self, watch: &mut Watch<'_>, end: Time) -> Result<(), RealError> {
+        let end = end + self.await_first_starts()?;
         let (steps, entries) = (self.machines.control().steps(), self.history.log.len());
         let least = self.end_of_faults() + self.application.file.duration.unwrap_or_default();
         while self.now() < end.max(least) && !self.are_workers_done() {
@@ -75,6 +76,7 @@ impl Driver<'_> {
 
     /// Moves the clocks ahead. If the programs do not survive that, the history says why.
     pub(super) fn probe(&mut self) -> Result<(), RealError> {
+        self.await_first_starts()?;
         self.advance(self.now() + BEFORE_JUMPS)?;
         let mut skipped = Duration::ZERO;
         for (target, length) in JUMPS {

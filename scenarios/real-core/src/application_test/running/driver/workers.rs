@@ -5,9 +5,10 @@ use super::{Driver, Entry, append};
 use crate::RealError;
 use crate::application_test::checking::assertions::AssertionFiles;
 use crate::application_test::checking::outcome::{Outcome, Verdict, last_lines};
+use crate::application_test::description::config::Words;
 use crate::application_test::description::worker::Restart;
 use locklab_protocols::time::Time;
-use locklab_virtual_time::{ExitStatus, ProcessId};
+use locklab_virtual_time::{Command, ExitStatus, ProcessId};
 use std::time::Duration;
 
 /// The bounds of the delay before a restart. It grows while a worker keeps exiting.
@@ -79,6 +80,7 @@ impl Driver<'_> {
         let is_scheduled = worker.starts == 0 || self.application.spec(index).every.is_some();
         let start = worker.restart_at.into_iter().chain(is_scheduled.then_some(worker.due)).min();
         start
+            .filter(|_| !self.is_waiting(index))
             .filter(|_| !worker.is_absent && self.injector.is_running(self.application.slot(index)))
     }
 
@@ -133,16 +135,22 @@ impl Driver<'_> {
         Ok(())
     }
 
+    /// A command with the directory, the user and the variables of a worker.
+    pub(super) fn worker_command(&self, index: usize, words: &Words) -> Command {
+        let mut command = self.application.command(words, self.application.spec(index).context());
+        for key in ["HOSTNAME", "WORKER_NAME"] {
+            command.env.entry(key.to_owned()).or_insert(self.application.workers[index].0.clone());
+        }
+        command
+    }
+
     fn start_process(&mut self, index: usize) -> Result<(), RealError> {
         let (spec, slot) = (self.application.spec(index), self.application.slot(index));
         let starts = self.history.workers[index].starts;
-        let mut command = self.application.command(&spec.command, spec.context());
+        let mut command = self.worker_command(index, &spec.command);
         let assertions = AssertionFiles::new(&format!("{index}-{starts}"));
         self.create_directory(&assertions.directory)?;
         assertions.announce(&mut command);
-        for key in ["HOSTNAME", "WORKER_NAME"] {
-            command.env.entry(key.to_owned()).or_insert(self.application.node_name(slot));
-        }
         let start = if spec.restart() == Restart::Systemd { Start::AtOnce } else { Start::Aligned };
         let (id, started) = (self.spawn(slot, &command, start)?, self.now());
         let worker = &mut self.history.workers[index];
@@ -168,7 +176,9 @@ impl Driver<'_> {
     }
 
     pub(super) fn worker_output(&mut self, id: ProcessId, bytes: &[u8]) {
-        let Some((index, position)) = self.find(id) else { return };
+        let Some((index, position)) = self.find(id) else {
+            return self.health_check_output(id, bytes);
+        };
         let log = &mut self.history.workers[index].log;
         log.extend_from_slice(bytes);
         if log.len() > 2 * MAX_LOG {
@@ -186,7 +196,9 @@ impl Driver<'_> {
     }
 
     pub(super) fn worker_exited(&mut self, id: ProcessId, status: ExitStatus) {
-        let Some((index, position)) = self.find(id) else { return };
+        let Some((index, position)) = self.find(id) else {
+            return self.end_health_check(id, Some(status));
+        };
         if self.history.workers[index].processes[position].is_stopping {
             // A container ends with its first process.
             if self.application.spec(index).supervisor.is_some() {
