@@ -18,10 +18,10 @@ const TRANSLATED: [(&str, &str); 6] = [
     ("command entrypoint env_file", "tl"),
     ("environment depends_on networks", "lm"),
     ("volumes links ports profiles secrets configs", "l"),
-    ("deploy", "m"),
+    ("deploy healthcheck", "m"),
 ];
 
-pub(super) fn forms(key: &str) -> Option<&'static str> {
+fn forms(key: &str) -> Option<&'static str> {
     TRANSLATED.iter().find(|it| super::has(it.0, key)).map(|it| it.1)
 }
 
@@ -39,6 +39,7 @@ fn interpolate(
             *text = match path {
                 ["services", _, "environment" | "command" | "entrypoint", ..]
                 | ["services", _, "build", "args" | "dockerfile_inline", ..]
+                | ["services", _, "healthcheck", "test", ..]
                 | ["configs", _, "content"] => new,
                 _ => draft.references.resolve(&new),
             };
@@ -162,9 +163,12 @@ fn item(key: &str, mut item: Value, directory: &Path, draft: &Draft) -> Option<V
         );
         return Some(item);
     }
-    if let [source, target, ..] = Vec::from_iter(item.as_str().unwrap_or_default().split(':'))[..] {
+    let parts = Vec::from_iter(item.as_str().unwrap_or_default().split(':'));
+    if let [source, target, ref options @ ..] = parts[..] {
+        let read_only =
+            options.iter().flat_map(|it| it.split(',')).any(|it| it == "ro").to_string();
         let kind = if source.starts_with(['.', '/', '~']) { "bind" } else { "volume" };
-        item = json!({ "type": kind, "source": source, "target": target });
+        item = json!({ "type": kind, "source": source, "target": target, "read_only": read_only });
     }
     wrap(&mut item, "target").then(|| resolve(&mut item["target"], Path::new("/")))?;
     if item["type"] == "bind" {

@@ -3,20 +3,13 @@
 use super::dockerfile::Request;
 use super::draft::{Draft, EnvFile, Variables};
 use super::files::normal;
+use super::has;
 use super::loader::{self, Loader};
 use super::scope::Scope;
-use super::{canonical, has};
 use locklab_real_core::application_test::parts;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-
-/// The keys that make no difference to what a program does here.
-const IRRELEVANT: &str = "expose healthcheck logging labels platform pull_policy tty stdin_open mem_limit \
-                          mem_reservation cpus shm_size ulimits security_opt cap_add cap_drop develop";
-
-/// The keys inside translated ones that do make a difference, but are not translated.
-const UNSUPPORTED: &str = "build/additional_contexts build/secrets build/ssh deploy/restart_policy/delay deploy/restart_policy/window";
 
 pub(super) struct Project {
     pub(super) services: Vec<Service>,
@@ -28,7 +21,7 @@ pub(super) struct Service {
     pub(super) name: String,
     /// The directory of its project.
     directory: PathBuf,
-    /// In their [canonical] form.
+    /// In their [canonical](super::canonical) form.
     pub(super) keys: Value,
     /// Its secrets and configs, by their paths in the container.
     pub(super) secrets: BTreeMap<PathBuf, Secret>,
@@ -135,14 +128,6 @@ impl Project {
         let whole = loader.load(files, (directory, &scope), 0)?;
         let (mut homes, mut services) = (loader.homes, Vec::new());
         for (name, keys) in entries(&whole["services"]) {
-            let is_known = |key: &&str| {
-                key.starts_with("x-") || canonical::forms(key).is_some() || has(IRRELEVANT, key)
-            };
-            let inner =
-                UNSUPPORTED.split(' ').filter(|it| keys.pointer(&format!("/{it}")).is_some());
-            for key in entries(keys).map(|it| &**it.0).filter(|it| !is_known(it)).chain(inner) {
-                draft.note(format!("`{}` of {name} is not translated.", key.replace('/', ".")));
-            }
             let directory = homes.remove(name).unwrap_or_default();
             let secrets = secrets(keys, &whole, draft);
             services.push(Service { name: name.clone(), directory, keys: keys.clone(), secrets });
@@ -154,6 +139,10 @@ impl Project {
             ));
         }
         Ok(Self { services, scope })
+    }
+
+    pub(super) fn service(&self, name: &str) -> Option<&Service> {
+        self.services.iter().find(|it| it.name == name)
     }
 
     /// Whether a service has no profile, or one that is selected.

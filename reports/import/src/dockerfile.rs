@@ -4,11 +4,12 @@ use super::build::Build;
 use super::draft::{Draft, Variables, shell};
 use super::files::{Files, normal};
 use super::has;
+use super::start_order::HealthCheck;
 use super::steps::Shell;
 use super::words::{self, Dialect, quote};
 use parse_dockerfile::{
-    Command, Dockerfile, Flag, Instruction, JsonOrStringArray, RunInstruction, Source,
-    UnescapedString,
+    Command, Dockerfile, Flag, HealthcheckArguments, HealthcheckInstruction, Instruction,
+    JsonOrStringArray, RunInstruction, Source, UnescapedString,
 };
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -31,6 +32,7 @@ pub(super) struct Image {
     pub(super) command: Vec<String>,
     pub(super) user: Option<String>,
     pub(super) stop_signal: Option<String>,
+    pub(super) health_check: HealthCheck,
     /// The values of `ARG`, and the words of `SHELL`.
     arguments: Variables,
     shell: Vec<String>,
@@ -64,6 +66,17 @@ impl Image {
             }
             _ => Vec::new(),
         }
+    }
+
+    fn set_health_check(&mut self, instruction: &HealthcheckInstruction<'_>) {
+        let command = match &instruction.arguments {
+            HealthcheckArguments::Cmd { arguments, .. } => self.words(arguments),
+            _ => Vec::new(),
+        };
+        let options = instruction.options.iter().filter_map(|option| {
+            Some((option.name.value.to_string(), option.value.as_ref()?.value.to_string()))
+        });
+        self.health_check = HealthCheck { command, options: options.collect() };
     }
 
     /// What a later stage copies from a path. The build may have left it in the working directory.
@@ -256,6 +269,7 @@ impl Reader<'_, '_> {
                 Instruction::Add(it) => {
                     self.copy(&mut image, (&it.options, &it.src, &it.dest), &variables, position)
                 }
+                Instruction::Healthcheck(it) => image.set_health_check(it),
                 Instruction::Run(it) => self.run(&mut image, it),
                 Instruction::Cmd(it) => {
                     (image.command, has_command) = (image.words(&it.arguments), true)

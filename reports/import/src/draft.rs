@@ -3,6 +3,7 @@
 use super::build::Build;
 use super::files::relative;
 use super::references::References;
+use super::start_order::HealthCheck;
 use locklab_text::visible::visible;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -22,7 +23,7 @@ const INVARIANT: &str = r#"
 # command = "./check.sh"
 "#;
 
-const USUAL_PORTS: [(&str, i64); 7] = [
+pub(super) const USUAL_PORTS: [(&str, i64); 7] = [
     ("redis valkey", 6379),
     ("postgres", 5432),
     ("mysql mariadb", 3306),
@@ -50,6 +51,8 @@ pub(super) struct Draft {
     pub(super) builds: Vec<Build>,
     pub(super) setup: Vec<Program>,
     pub(super) workers: Vec<Program>,
+    /// The services that cannot run here. They are written as comments.
+    pub(super) left_out: Vec<Program>,
     /// What could not be translated, or was guessed.
     pub(super) notes: Vec<String>,
 }
@@ -73,6 +76,8 @@ pub(super) struct Program {
     pub(super) mounts: BTreeMap<PathBuf, Value>,
     pub(super) user: Option<String>,
     pub(super) env: Variables,
+    /// It is written only if a worker waits for it.
+    pub(super) health_check: HealthCheck,
     pub(super) keys: Keys,
 }
 
@@ -198,6 +203,18 @@ impl Draft {
         text
     }
 
+    fn table(&self, header: &str, program: &Program, shared: &Program) -> String {
+        let command = match &program.command[..] {
+            [sh, flag, script] if sh == "sh" && flag == "-c" => script.as_str().into(),
+            words => words.to_vec().into(),
+        };
+        let mut text = format!("[[{header}]]\n");
+        text += &self.line("name", &program.name.as_str().into());
+        text += &self.line("command", &command);
+        text.extend(program.keys.iter().map(|(key, value)| self.line(key, value)));
+        text + &self.context(program, shared)
+    }
+
     pub(super) fn render(&self) -> String {
         let mut text = format!("# Translated from {}.\n", visible(&self.sources.join(" and ")));
         text.extend(self.notes.iter().map(|note| format!("# - {}\n", visible(note))));
@@ -219,15 +236,13 @@ impl Draft {
         }
         let setup = self.setup.iter().map(|it| ("setup", it));
         for (table, program) in setup.chain(self.workers.iter().map(|it| ("worker", it))) {
-            let command = match &program.command[..] {
-                [sh, flag, script] if sh == "sh" && flag == "-c" => script.as_str().into(),
-                words => words.to_vec().into(),
-            };
-            text += &format!("\n[[{table}]]\n");
-            text += &(self.line("name", &program.name.as_str().into())
-                + &self.line("command", &command));
-            text.extend(program.keys.iter().map(|(key, value)| self.line(key, value)));
-            text += &self.context(program, &shared);
+            text += &format!("\n{}", self.table(table, program, &shared));
+        }
+        for program in &self.left_out {
+            text +=
+                "\n# This service is left out. To test it, make its command run in the checkout.\n";
+            let table = self.table("worker", program, &Program::default());
+            text.extend(table.lines().map(|line| format!("# {line}\n")));
         }
         text + INVARIANT
     }

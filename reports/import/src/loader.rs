@@ -31,6 +31,7 @@ fn merge(base: &mut Value, over: Value, path: &[&str]) {
             base,
             over,
             ["services", _, "command" | "entrypoint"]
+            | ["services", _, "healthcheck", "test"]
             | ["services", _, "environment", _]
             | ["services", _, "build", "args", _],
         ) => *base = over,

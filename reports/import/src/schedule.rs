@@ -46,6 +46,10 @@ pub(super) fn schedule(
     }) {
         let (service, mut step) = programs.remove(position);
         draft.note(format!("{} runs once, before the workers and without faults.", service.name));
+        if step.keys.iter().any(|it| it.0 == "count") {
+            draft
+                .note(format!("The replicas of {} do not race, because only one runs.", step.name));
+        }
         step.keys.clear();
         draft.setup.push(step);
     }
@@ -63,7 +67,7 @@ pub(super) fn schedule(
         worker.keys.extend(max_restarts(service, draft).map(|it| ("max_restarts", it.into())));
         if runs_once(service) {
             draft.note(format!(
-                "{} needs a worker, so it starts with the workers, but gets no faults.",
+                "{} needs a worker, so it is a worker too, but gets no faults.",
                 service.name
             ));
             worker.keys.push(("reliable", true.into()));
@@ -76,6 +80,7 @@ pub(super) fn schedule(
         }
         draft.workers.push(worker);
     }
+    super::start_order::translate(project, draft);
 }
 
 /// Docker takes 0 for no limit.

@@ -5,7 +5,7 @@ use super::dockerfile::Image;
 use super::draft::{Draft, Keys, Program, Server, Variables};
 use super::has;
 use super::references::Origin;
-use super::sidecars::{PROGRAMS, is_sidecar};
+use super::sidecars::PROGRAMS;
 use super::words::{Dialect, split};
 use locklab_real_core::application_test::parts::parameter;
 use locklab_real_core::{recipe, server_name};
@@ -54,18 +54,20 @@ const OWN_OPTIONS: [&str; 6] =
 
 const INIT_DIRECTORY: &str = "/docker-entrypoint-initdb.d";
 
-/// The configuration for an image, unless it is not that of a server or does not start it.
-pub(super) fn config(image: &Image) -> Option<String> {
-    of_product(image).filter(|it| !is_sidecar(image, it))
-}
-
 /// A service is one process, so an image such as `redis-sentinel` does not stand for a whole cluster.
 pub(super) fn of_product(image: &Image) -> Option<String> {
     let extended = EXTENDED.iter().find(|(name, _)| *name == image.product());
-    let is_single = |name: &String| {
-        recipe(name).is_ok_and(|it| matches!(&it.processes[..], [one] if one.count == 1))
-    };
-    server_name(extended.map_or(image.product(), |it| it.1)).filter(is_single)
+    server_name(extended.map_or(image.product(), |it| it.1)).filter(|it| is_single(it))
+}
+
+pub(super) fn is_single(config: &str) -> bool {
+    recipe(config).is_ok_and(|it| matches!(&it.processes[..], [one] if one.count == 1))
+}
+
+/// Whether the images of a server read this variable.
+pub(super) fn reads_variable(config: &str, name: &str) -> bool {
+    ACCOUNTS.iter().any(|it| it.0.contains(&config) && it.2.contains(&name))
+        || name.starts_with(&format!("{}_", config.to_uppercase()))
 }
 
 /// A placeholder for the text of a file in the container.

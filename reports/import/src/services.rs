@@ -1,73 +1,169 @@
 //! Turns each service of a Compose file into a server, a worker or a step of the setup.
 
 use super::build::Build;
-use super::compose::{self, Project, Service, Volume, boolean, text};
+use super::compose::{self, Project, Service, Volume, list, text};
 use super::dockerfile::{self, Image, Request};
-use super::draft::{Draft, EnvFile, Keys, Program, Variables, shell};
-use super::files::{Place, normal};
+use super::draft::{Draft, EnvFile, Program, Variables};
+use super::files::normal;
 use super::schedule::schedule;
-use super::words::quote;
-use super::{has, mounts, servers};
-use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
+use super::{dropped, has, program, recognition, servers, start_order};
+use std::path::Path;
 
 /// Images with no program of their own, whose commands can run on this machine.
-const RUNTIMES: &str =
+pub(super) const RUNTIMES: &str =
     "python node golang ruby php rust openjdk eclipse-temurin amazoncorretto maven gradle bun deno";
 const SYSTEMS: &str = "alpine busybox debian ubuntu bash curl scratch";
-
-/// Variables of an image that describe where its own software is.
-const OF_THE_IMAGE: [&str; 6] =
-    ["UV_PROJECT_ENVIRONMENT", "PATH", "HOME", "VIRTUAL_ENV", "JAVA_HOME", "GOPATH"];
 
 /// An image that the project builds, and the position of its build in the draft.
 type Built = (Request, Image, usize);
 
-fn is_in(names: &str, image: &Image) -> bool {
-    has(names, image.product())
+/// A service, with all its keys applied to its image.
+pub(super) struct Container<'a> {
+    pub(super) service: &'a Service,
+    pub(super) hosts: Vec<String>,
+    pub(super) image: Image,
+    /// The position of its build in the draft.
+    pub(super) build: Option<usize>,
+    pub(super) env_files: Vec<EnvFile>,
+    /// The variables that come from those files.
+    pub(super) of_files: Variables,
+    count: u32,
+}
+
+impl Container<'_> {
+    pub(super) fn words(&self) -> Vec<String> {
+        [&self.image.entrypoint[..], &self.image.command].concat()
+    }
+
+    /// Whether its command can run on this machine.
+    pub(super) fn is_runnable(&self) -> bool {
+        let product = self.image.product();
+        let has_tools = self.build.is_some()
+            || has(RUNTIMES, product)
+            || has(SYSTEMS, product)
+            || servers::of_product(&self.image).is_some();
+        let has_program = self.words().first().is_some_and(|it| !it.starts_with('-'));
+        has_tools && has_program && product != "nginx"
+    }
+
+    fn only_holds_volumes(&self, project: &Project) -> bool {
+        let sources = project.services.iter().flat_map(|it| list(&it.keys["volumes_from"]));
+        let mut sources = sources.filter_map(|it| it.as_str()?.split(':').next());
+        let is_idle =
+            self.words().first().is_some_and(|it| has("true /bin/true echo /bin/echo", it));
+        is_idle
+            && (servers::of_product(&self.image).is_some()
+                || sources.any(|it| it == self.service.name))
+    }
 }
 
 pub(super) fn translate(project: &Project, draft: &mut Draft) -> Result<(), String> {
-    let (mut built, mut programs) = (Vec::new(), Vec::new());
+    let mut built = Vec::new();
+    let mut containers = Vec::new();
     for service in &project.services {
-        let (name, hosts) = (&service.name, project.hosts(service));
-        let count = text(&service.keys["deploy"]["replicas"]).or(service.text("scale"));
-        let count = count.map_or(Ok(1), |it| it.parse::<u32>());
-        let count = count.map_err(|_| {
-            format!("the number of replicas of the service `{name}` is not a number")
-        })?;
-        if count == 0 || !project.selects(service) {
-            let why = if count == 0 {
-                "it has no replicas"
-            } else {
-                "`COMPOSE_PROFILES` in `.env` does not select it"
-            };
-            draft.note(format!("{name} is left out, because {why}."));
-            continue;
-        }
-        let Some((mut image, build)) = image(project, service, &mut built, draft)? else {
-            continue;
-        };
-        configure(&mut image, service, draft)?;
-        let env_files = service.env_files(draft)?;
-        let of_files = add_variables(&mut image, (project, service), &env_files, draft)?;
-        if let Some(config) = servers::config(&image) {
-            image.env.extend(of_files);
-            let mut server = servers::of_image(config, hosts, (service, image), draft);
-            server.published = service.moved_port();
-            // Of two alike, the first keeps the usual host name.
-            let position =
-                if server.hosts.contains(&server.config) { 0 } else { draft.servers.len() };
-            draft.servers.insert(position, server);
-            build.into_iter().for_each(|it| draft.builds[it] = Build::default());
-        } else if let Some(mut program) = program(service, &image, (build, env_files), draft) {
-            program.keys.extend((count > 1).then(|| ("count", count.into())));
-            program.keys.extend((hosts.len() > 1).then(|| ("hosts", hosts[1..].to_vec().into())));
-            programs.push((service, program));
+        containers.extend(container(project, service, &mut built, draft)?);
+    }
+    let addresses =
+        Vec::from_iter(containers.iter().flat_map(|it| recognition::addresses(it, draft)));
+    let mut programs = Vec::new();
+    for container in containers {
+        let service = container.service;
+        if let Some(config) = recognition::server(&container, &addresses, draft) {
+            add_server(project, container, config, draft);
+        } else if container.only_holds_volumes(project) {
+            draft.note(format!("{} is left out, because it only holds volumes.", service.name));
+        } else if container.is_runnable() {
+            dropped::note_keys(project, service, draft);
+            dropped::note_program_keys(service, draft);
+            let program = program::translate(&container, draft);
+            programs.push((service, with_copies(program, &container)));
+        } else {
+            leave_out(&container, draft);
         }
     }
     schedule(project, programs, draft);
+    recognition::note_missing_hosts(project, &addresses, draft);
     Ok(())
+}
+
+/// It is `None` if Compose would not start the service.
+fn container<'a>(
+    project: &Project,
+    service: &'a Service,
+    built: &mut Vec<Built>,
+    draft: &mut Draft,
+) -> Result<Option<Container<'a>>, String> {
+    let name = &service.name;
+    let count = text(&service.keys["deploy"]["replicas"]).or(service.text("scale"));
+    let count = count.map_or(Ok(1), |it| it.parse::<u32>());
+    let count = count
+        .map_err(|_| format!("the number of replicas of the service `{name}` is not a number"))?;
+    if count == 0 || !project.selects(service) {
+        let why = if count == 0 {
+            "it has no replicas"
+        } else {
+            "`COMPOSE_PROFILES` in `.env` does not select it"
+        };
+        draft.note(format!("{name} is left out, because {why}."));
+        return Ok(None);
+    }
+    let image = image(project, service, built, draft)?;
+    let (mut image, build) = image.unwrap_or_else(|| (Image::published(""), None));
+    configure(&mut image, service, draft)?;
+    let env_files = service.env_files(draft)?;
+    let of_files = add_variables(&mut image, (project, service), &env_files, draft)?;
+    let hosts = project.hosts(service);
+    Ok(Some(Container { service, hosts, image, build, env_files, of_files, count }))
+}
+
+fn add_server(project: &Project, container: Container<'_>, config: String, draft: &mut Draft) {
+    let Container { service, hosts, mut image, build, of_files, count, .. } = container;
+    dropped::note_keys(project, service, draft);
+    dropped::note_server_keys(service, count, draft);
+    start_order::note_server(project, service, &image, draft);
+    image.env.extend(of_files);
+    let mut server = servers::of_image(config, hosts, (service, image), draft);
+    server.published = service.moved_port();
+    // Of two alike, the first keeps the usual host name.
+    let position = if server.hosts.contains(&server.config) { 0 } else { draft.servers.len() };
+    draft.servers.insert(position, server);
+    build.into_iter().for_each(|it| draft.builds[it] = Build::default());
+}
+
+fn with_copies(mut program: Program, Container { hosts, count, .. }: &Container<'_>) -> Program {
+    program.keys.extend((*count > 1).then(|| ("count", (*count).into())));
+    program.keys.extend((hosts.len() > 1).then(|| ("hosts", hosts[1..].to_vec().into())));
+    program
+}
+
+/// Keeps the command and the variables of a service that cannot run here, as a comment.
+fn leave_out(container: &Container<'_>, draft: &mut Draft) {
+    let Container { service, image, env_files, .. } = container;
+    let name = &service.name;
+    // A missing Dockerfile has its own note.
+    if !image.base.is_empty() {
+        let may_be_own = container.build.is_none() && draft.root.join("Dockerfile").is_file();
+        let offer = if may_be_own {
+            "If your Dockerfile builds that image, give the service `build: .` and import again. "
+        } else {
+            ""
+        };
+        draft.note(format!(
+            "{name} is left out, because it runs the program of {}. {offer}If a worker calls it over HTTP, add an `[[endpoint]]` with its name.",
+            image.base
+        ));
+    }
+    let program = Program {
+        name: name.clone(),
+        command: container.words(),
+        directory: draft.root.clone(),
+        env_files: env_files.clone(),
+        env: image.env.clone(),
+        ..Program::default()
+    };
+    if !(program.command.is_empty() && program.env.is_empty() && env_files.is_empty()) {
+        draft.left_out.push(with_copies(program, container));
+    }
 }
 
 /// The image of a service, and the position of its build. It is `None` if the Dockerfile is missing.
@@ -86,7 +182,7 @@ fn image(
     };
     if request.inline.is_none() && !request.file.is_file() {
         draft.note(format!(
-            "{} is left out, because {} does not exist.",
+            "{} cannot be built, because {} does not exist.",
             service.name,
             draft.shown(&request.file)
         ));
@@ -112,6 +208,7 @@ fn configure(image: &mut Image, service: &Service, draft: &mut Draft) -> Result<
     stated("working_dir").iter().for_each(|it| image.workdir = normal(Path::new(it)));
     image.user = stated("user").or(image.user.take());
     image.stop_signal = stated("stop_signal").or(image.stop_signal.take());
+    image.health_check.configure(service);
     for (volume, target) in service.volumes() {
         match volume {
             Volume::Project(source) if source.exists() => image.files.mount(&target, &source),
@@ -141,185 +238,4 @@ fn add_variables(
     of_files.retain(|key, _| !env.contains_key(key));
     image.env.extend(env);
     Ok(of_files)
-}
-
-/// Completes the build of a program that runs in `directory`, or adds one if it has no Dockerfile.
-fn finish_build(
-    service: &Service,
-    image: &Image,
-    (position, directory): (Option<usize>, &Path),
-    draft: &mut Draft,
-) -> Build {
-    let position = position.unwrap_or_else(|| {
-        let mut sources = image.files.copied.iter().map(|it| &*it.1);
-        let context = sources.find(|it| directory.starts_with(it)).unwrap_or(directory);
-        let mut build = Build::new(&draft.root, &service.name, context, service.name.clone());
-        if is_in(RUNTIMES, image) && image.files.directory(&image.workdir).is_some() {
-            build.add_manifests(directory);
-        }
-        draft.builds.push(build);
-        draft.builds.len() - 1
-    });
-    let build = &mut draft.builds[position];
-    build.has_python |= image.product() == "python";
-    build.python = image.python();
-    if let Some(file) = build.complete(directory, &draft.root) {
-        draft.note(format!("`build` installs all packages of {}.", draft.shown(&file)));
-    }
-    draft.builds[position].clone()
-}
-
-/// Who gets the signal to stop, and the command without an init program, whose part Locklab plays.
-fn supervised<'a>(service: &Service, image: &Image, words: &'a [String]) -> (Keys, &'a [String]) {
-    let options = words[1..].iter().take_while(|it| has("-- -s -g -v -w -c --single-child", it));
-    let (init, rest) = words.split_at(1 + options.count());
-    let has_option = |names| init.iter().any(|it| has(names, it));
-    let is_understood = rest.first().is_some_and(|it| !it.starts_with('-'));
-    let (supervisor, words) = match init[0].rsplit('/').next().filter(|_| is_understood) {
-        Some("tini") if has_option("-g") || image.env.contains_key("TINI_KILL_PROCESS_GROUP") => {
-            (None, rest)
-        }
-        Some("dumb-init") if !has_option("-c --single-child") => (None, rest),
-        Some("tini" | "dumb-init") => (Some("docker-init"), rest),
-        _ if boolean(&service.keys["init"]) == Some(true) => (Some("docker-init"), words),
-        _ => (Some("docker"), words),
-    };
-    let keys = [("supervisor", supervisor), ("stop_signal", image.stop_signal.as_deref())];
-    (keys.into_iter().filter_map(|(key, it)| Some((key, it?.into()))).collect(), words)
-}
-
-fn program(
-    service: &Service,
-    image: &Image,
-    (build, env_files): (Option<usize>, Vec<EnvFile>),
-    draft: &mut Draft,
-) -> Option<Program> {
-    let (name, words) = (&service.name, [&image.entrypoint[..], &image.command].concat());
-    let is_client = servers::of_product(image).is_some();
-    let is_runnable =
-        build.is_some() || is_in(RUNTIMES, image) || is_in(SYSTEMS, image) || is_client;
-    if !is_runnable || words.is_empty() || words[0].starts_with('-') || image.product() == "nginx" {
-        draft.note(format!(
-            "{name} is left out, because it runs the program of {}. If a worker calls it over HTTP, add an `[[endpoint]]` with its name.",
-            image.base
-        ));
-        return None;
-    }
-    let found = image.files.directory(&image.workdir);
-    let outside = found.or(service.build().map(|it| it.context)).unwrap_or(draft.root.clone());
-    let build = finish_build(service, image, (build, &outside), draft);
-    let place = Place { files: &image.files, inside: &image.workdir, outside, build: Some(&build) };
-    let mut path = Vec::from_iter(build.path());
-    let mut env = variables(image, &place, &mut path);
-    env.extend(build.variables(&place.outside));
-    if let Some(python) = image.python() {
-        draft.note(format!(
-            "`build` uses python3 unless this machine has {python}. If you install that later, delete `.locklab`."
-        ));
-    } else if is_in(RUNTIMES, image) {
-        draft.note(format!(
-            "The tools of this machine take the place of {}, whatever their version.",
-            image.base
-        ));
-    }
-    let (keys, words) = supervised(service, image, &words);
-    let mut command = without_reloading(command(words, &place), name, draft);
-    if let [shell, flag, script] = &mut command[..]
-        && (has("sh ash", shell) && flag == "-c")
-        && (image.base.contains("alpine") || image.product() == "busybox")
-    {
-        (*shell, *script) =
-            ("sh".to_owned(), super::shell::with_exec(script).unwrap_or(script.clone()));
-    }
-    // `${UID}:${GID}` leaves only the colon.
-    let user = image.user.as_deref().map(|it| it.trim_end_matches(':'));
-    Some(Program {
-        name: name.clone(),
-        command,
-        directory: build.moved(&place.outside),
-        path: path.iter().map(|it| build.moved(it)).collect(),
-        mounts: mounts::of(service, &image.files, &build, draft),
-        user: user.filter(|it| !it.is_empty() && !it.starts_with(':')).map(str::to_owned),
-        env_files,
-        env,
-        keys,
-    })
-}
-
-/// The variables of a container, with the paths of the checkout. The project's part of `PATH` goes to `path`.
-fn variables(image: &Image, place: &Place<'_>, path: &mut Vec<PathBuf>) -> Variables {
-    let mut env = image.env.clone();
-    let own =
-        env.get("PATH").into_iter().flat_map(|it| it.split(':')).filter(|it| it.starts_with('/'));
-    path.extend(own.filter_map(|it| image.files.find(Path::new(it))));
-    env.retain(|key, _| !OF_THE_IMAGE.contains(&key.as_str()));
-    for value in env.values_mut().filter(|it| it.starts_with('/')) {
-        // Other text can begin with a slash too, such as the path of a URL.
-        let is_file = |it: &str| {
-            image
-                .files
-                .find(Path::new(it))
-                .is_some_and(|it| it.ancestors().take(2).any(Path::exists))
-        };
-        let is_project = |it: &str| it != "/" && image.workdir != Path::new("/") && is_file(it);
-        *value = Vec::from_iter(
-            value.split(':').map(|it| if is_project(it) { place.word(it) } else { it.to_owned() }),
-        )
-        .join(":");
-    }
-    env
-}
-
-/// The command of a container, as it runs in the checkout.
-fn command(words: &[String], place: &Place<'_>) -> Vec<String> {
-    let mut command = vec![place.program(&words[0])];
-    for (before, word) in words.iter().zip(&words[1..]) {
-        command.push(if before == "-c" && word.contains(' ') {
-            place.script(word)
-        } else {
-            place.word(word)
-        });
-    }
-    // A Dockerfile can make a script executable.
-    let unmoved = Place { build: None, outside: place.outside.clone(), ..*place };
-    let file = normal(&place.outside.join(unmoved.program(&words[0])));
-    if command[0].contains('/')
-        && file.metadata().is_ok_and(|it| it.permissions().mode() & 0o100 == 0)
-    {
-        let text = super::read(&file).unwrap_or_default();
-        let interpreter = text.lines().next().and_then(|it| it.strip_prefix("#!"));
-        command.splice(0..0, interpreter.unwrap_or_default().split_whitespace().map(str::to_owned));
-    }
-    let has_pattern =
-        command.iter().any(|it| it.contains('*') && !words.contains(it) && !it.contains(' '));
-    match has_pattern {
-        true => {
-            shell(&format!("exec {}", Vec::from_iter(command.iter().map(|it| quote(it))).join(" ")))
-        }
-        false => command,
-    }
-}
-
-/// A development server that polls its source files makes every simulated second expensive.
-fn without_reloading(command: Vec<String>, name: &str, draft: &mut Draft) -> Vec<String> {
-    let mut new = command.clone();
-    if !command.iter().any(|it| it.contains("--reload-") || it.contains("--noreload")) {
-        new.retain(|it| it != "--reload");
-        for word in &mut new {
-            *word = word
-                .replace(" --reload", "")
-                .replace(".py runserver ", ".py runserver --noreload ");
-        }
-        let django = new
-            .iter()
-            .position(|it| it == "runserver")
-            .filter(|_| new.concat().contains("manage.py"));
-        django.into_iter().for_each(|at| new.insert(at + 1, "--noreload".to_owned()));
-    }
-    if new != command {
-        draft.note(format!(
-            "{name} does not reload changed files, because watching them would slow the test."
-        ));
-    }
-    new
 }

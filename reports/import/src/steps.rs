@@ -195,7 +195,7 @@ impl<'a> Shell<'a> {
             line.push(if is_berry { "--mode=skip-build" } else { "--ignore-scripts" }.to_owned());
             self.build.skips_hooks = true;
         }
-        let line = self.assignments() + &line.join(" ");
+        let line = self.with_variables(&line.join(" "));
         self.build.push(Step { directory, line, program, role: tool.role, writes });
         output.iter().for_each(|(inside, outside)| self.files.add(inside, &normal(outside)));
         if runs_hooks { self.scripts(&Vec::from_iter(HOOKS.split(' '))) } else { Some(()) }
@@ -213,16 +213,17 @@ impl<'a> Shell<'a> {
             || all.filter_map(|it| it.1.as_str()).any(is_local)
     }
 
-    fn assignments(&mut self) -> String {
+    /// A line can have several commands, so a subshell exports the variables to all of them.
+    fn with_variables(&mut self, line: &str) -> String {
         let mut text = String::new();
         for (name, value) in self.variables.iter().filter(|it| !has(REPLACED, it.0)) {
             match tools::admits_variable(name, value) {
                 _ if value.is_empty() => {}
-                true => text += &format!("{name}={} ", quote(value)),
+                true => text += &format!(" {name}={}", quote(value)),
                 false => _ = self.build.withheld.insert(name.clone()),
             }
         }
-        text
+        if text.is_empty() { line.to_owned() } else { format!("(export{text}; {line})") }
     }
 }
 
