@@ -14,6 +14,7 @@ mod fuzz;
 mod gate_evidence;
 mod hostile;
 mod joined;
+mod kits;
 mod long_run;
 mod outcomes;
 mod own_lock;

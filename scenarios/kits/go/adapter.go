@@ -114,7 +114,7 @@ func ModuleVersion(path string) string {
 type About struct {
 	Name      string
 	Version   string
-	Leases    bool // The lock of a crashed client expires.
+	Leases    bool // The lock of an unresponsive client expires. Otherwise it ends with the connection.
 	Tokens    bool // Grants carry fencing tokens.
 	Renews    bool // The library renews leases in the background.
 	Reentrant bool // A holder may acquire its lock again.

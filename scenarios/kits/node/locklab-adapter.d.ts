@@ -6,7 +6,7 @@ type Awaitable<T> = T | Promise<T>;
 export interface About {
   name: string;
   version: string;
-  /** The lock of a crashed client expires. */
+  /** The lock of an unresponsive client expires. Otherwise it ends with the connection. */
   leases?: boolean;
   /** Grants carry fencing tokens. */
   tokens?: boolean;

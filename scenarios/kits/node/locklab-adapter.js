@@ -13,6 +13,7 @@
 // path of every adapter that it starts.
 'use strict';
 const fs = require('node:fs');
+const { createRequire } = require('node:module');
 const path = require('node:path');
 const readline = require('node:readline');
 
@@ -29,15 +30,27 @@ const send = (line) => process.stdout.write(JSON.stringify(line) + '\n');
 /** Reports that a lock is gone, for the holder of a call or for all holders. */
 const lost = (lock, call) => send({ event: 'lost', lock, holder: call?.holder });
 
-/** The version of an installed package, whatever it exports. */
+/** The version of a package that the adapter can load, whatever it exports. */
 function versionOf(name) {
-  for (let directory = path.dirname(require.resolve(name)); ; directory = path.dirname(directory)) {
+  // The kit may be outside the project, so the search starts at the adapter.
+  const main = require.main?.filename ?? path.resolve(process.argv[1] ?? 'adapter.js');
+  const loaders = [createRequire(main), require];
+  const read = (directory) => {
     const file = path.join(directory, 'package.json');
-    if (fs.existsSync(file)) {
-      const about = JSON.parse(fs.readFileSync(file, 'utf8'));
-      if (about.name === name) return about.version;
-    }
+    return fs.existsSync(file) ? JSON.parse(fs.readFileSync(file, 'utf8')) : undefined;
+  };
+  for (const directory of loaders.flatMap((loader) => loader.resolve.paths(`${name}/package.json`))) {
+    const about = read(path.join(directory, name));
+    if (about) return about.version;
   }
+  // The package may be the project itself, or come from a resolver such as Yarn's.
+  const owner = (file) => {
+    const directory = path.dirname(file);
+    if (directory === file) return undefined;
+    const about = read(directory);
+    return about?.name === name ? about : owner(directory);
+  };
+  return (owner(main) ?? owner(loaders[0].resolve(name)))?.version ?? 'unknown';
 }
 
 /** The time in which `within` lets a free lock be granted, even without a wait. */
@@ -125,7 +138,7 @@ async function respond(adapter, request, call) {
 /** Serves Locklab's requests until standard input ends. */
 function run(adapter) {
   // Whatever the library prints must not be mixed with the protocol.
-  console.log = console.info = console.error;
+  console.log = console.info = console.debug = console.error;
   // The last line of standard error tells whose error ended the process.
   process.on('uncaughtExceptionMonitor', (error) => {
     if (process.listenerCount('uncaughtException') > 0) return;

@@ -109,7 +109,7 @@ class Adapter:
 
     #: The library and its version.
     name, version = "?", "?"
-    #: The lock of an unresponsive client expires.
+    #: The lock of an unresponsive client expires. Set it to False if it ends with the connection.
     leases = True
     #: Grants carry fencing tokens.
     tokens = False

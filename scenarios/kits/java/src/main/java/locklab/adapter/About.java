@@ -9,7 +9,7 @@ import java.util.Set;
 public record About(String name, String version, Set<Feature> features) {
   /** An optional feature of a lock. */
   public enum Feature {
-    /** The lock of a crashed client expires. */
+    /** The lock of an unresponsive client expires. Otherwise it ends with the connection. */
     LEASES,
     /** Grants carry fencing tokens. */
     TOKENS,
