@@ -1,4 +1,4 @@
-//! Output handling.
+//! Standard output, standard error, and the files that commands write.
 //!
 //! Results are expensive to compute, so a failure to write one output does not prevent the others.
 //! The error is printed immediately and reflected in the final exit code ([`exit`]).
@@ -16,7 +16,7 @@ pub(crate) use file::{Output, is_pipe};
 pub(crate) use folder::{folder_at, write_folder};
 pub(crate) use format::Format;
 pub(crate) use text::{baseline_changes, heading, story_line};
-pub(crate) use unfinished::end_in_the_middle;
+pub(crate) use unfinished::exit_interrupted;
 
 use crate::error::CliError;
 use locklab_formats::exit::Exit;
@@ -28,19 +28,16 @@ use std::io::{self, ErrorKind, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-/// True as soon as nobody reads what is printed.
+/// True once the reader has closed an output pipe.
 static UNREAD: AtomicBool = AtomicBool::new(false);
 
 /// The errors of outputs that could not be written.
 static LOST: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
-/// Prints results. What no renderer has made visible and a terminal would obey is shown here.
+/// Prints results, with secrets masked and control characters escaped.
 ///
-/// If nobody reads them any more (`| head`), the rest is left out, and the command ends with 141 if it has
-/// nothing worse to say: that is how a shell reports a program that ended by SIGPIPE, as the usual
-/// tools do. It does not end at once, as they do, because there may be files to write. An output
-/// that was closed before the program began (`>&-`) cannot be told from `/dev/null`, which Rust's
-/// runtime puts in its place.
+/// If the pipe is closed, as by `| head`, the command continues because it may have files to write.
+/// Unless it fails, it then exits with 141, as after SIGPIPE.
 pub(crate) fn print(text: &str) {
     let mut out = io::stdout();
     #[cfg(unix)]
@@ -55,10 +52,9 @@ pub(crate) fn print(text: &str) {
     }
 }
 
-/// Tells people something on standard error. That nobody hears it is no reason to end.
+/// Prints a message on standard error, and ignores a failure to do so.
 ///
-/// Only its first line begins at the edge, so that no text from a file can pass for a message of
-/// its own.
+/// Further lines are indented, so that text from a file cannot pass for a separate message.
 pub(crate) fn tell(text: &str) {
     #[cfg(unix)]
     let text = &*mask(text);
@@ -88,7 +84,7 @@ pub(crate) fn print_error(error: &CliError) {
     tell(&message);
 }
 
-/// Tells that something cannot be written, once, and keeps it in mind for the [`exit`].
+/// Reports a failed write once, and records it for [`exit`].
 pub(crate) fn lost(error: &CliError) {
     let error = error.to_string();
     let mut lost = LOST.lock().unwrap_or_else(PoisonError::into_inner);
@@ -106,7 +102,7 @@ pub(crate) fn remove_superseded(directory: &std::path::Path) {
     }
 }
 
-/// The exit of a command that would end with this one, after what became of its outputs.
+/// Adjusts a command's exit code for failed writes and closed pipes.
 pub(crate) fn exit(exit: Exit) -> Exit {
     let is_whole = LOST.lock().unwrap_or_else(PoisonError::into_inner).is_empty();
     match (is_whole, UNREAD.load(Ordering::Relaxed)) {

@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-/// Runs every lock in every scenario on these seeds. If somebody stops it, runs are missing.
+/// Runs every lock in every scenario on these seeds. After Ctrl-C, the results are incomplete.
 pub(crate) fn run_all(
     registry: &Registry,
     scenarios: &[Scenario],
@@ -27,7 +27,7 @@ pub(crate) fn run_all(
     Ok(run_suite(&stop, suite(registry, scenarios, seeds), quiet))
 }
 
-/// Locks, each with a scenario.
+/// Pairs of the names of a lock and a scenario.
 pub(crate) type Pairs = BTreeSet<(String, String)>;
 
 /// Returns a suite on these seeds. If their number depends on the results, a library gets a fixed
@@ -64,7 +64,7 @@ pub(crate) fn bar(quiet: bool, unit: &str) -> ProgressBar {
     if !quiet && is_watched() {
         bar.set_draw_target(ProgressDrawTarget::stderr());
         let template = format!("{{bar:30}} {{pos}}/{{len}} {unit}, {{eta}} left  {{msg}}");
-        bar.set_style(ProgressStyle::with_template(&template).expect("a good template"));
+        bar.set_style(ProgressStyle::with_template(&template).expect("the template is valid"));
     }
     bar
 }

@@ -7,25 +7,24 @@ use std::io::{self, IsTerminal};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// The answer to the first request.
+/// The message after the first signal.
 const STOPPING: &str = "stopping after the current work and printing partial results; press Ctrl-C again to exit \
      immediately";
 
-/// The same where nothing that has begun is worth waiting for.
+/// The message if running work is abandoned.
 const STOPPED: &str =
     "stopping and printing partial results; press Ctrl-C again to exit immediately";
 
-/// Sets `stop` when somebody asks for it: by Ctrl-C (SIGINT), `kill` (SIGTERM) or the end of the
-/// terminal (SIGHUP). A second request ends the process at once.
+/// Sets `stop` on SIGINT, SIGTERM or SIGHUP. A second signal ends the process immediately.
 pub(crate) fn on_ctrl_c(stop: &Arc<AtomicBool>) -> Result<(), CliError> {
     let stop = Arc::clone(stop);
     at_first_request(STOPPING, move || stop.store(true, Ordering::Relaxed))
 }
 
-/// Set once all runs are made or given up that were asked for.
+/// Set by [`runs_are_made`].
 static ARE_MADE: Mutex<bool> = Mutex::new(false);
 
-/// The same, and runs that have begun end, too: one may take for hours.
+/// Like [`on_ctrl_c`], but also aborts the current runs, which may take hours.
 pub(crate) fn stop_runs_on_ctrl_c(stop: &Arc<AtomicBool>) -> Result<(), CliError> {
     let stop = Arc::clone(stop);
     at_first_request(STOPPED, move || {
@@ -36,17 +35,17 @@ pub(crate) fn stop_runs_on_ctrl_c(stop: &Arc<AtomicBool>) -> Result<(), CliError
     })
 }
 
-/// All runs are made or given up. What is played from now on is played to be told, and a first request
-/// to stop must not cut it short: half a run would pass for a whole one.
+/// Marks the end of the runs. Later ones only repeat a run for its story, so the first signal must
+/// not abort them: a truncated run would look complete.
 pub(crate) fn runs_are_made() {
     *ARE_MADE.lock().unwrap_or_else(PoisonError::into_inner) = true;
     resume_runs();
 }
 
-/// Ends the program when somebody asks for it, and leaves nothing behind that is half written: for
-/// commands that have nothing to show before they are through.
+/// Exits on the first signal, and removes incomplete files. It is for commands without partial
+/// results.
 pub(crate) fn end_on_ctrl_c() -> Result<(), CliError> {
-    listen(|| output::end_in_the_middle()).map_err(unheard)
+    listen(|| output::exit_interrupted()).map_err(unheard)
 }
 
 fn at_first_request(
@@ -56,11 +55,11 @@ fn at_first_request(
     let asked = AtomicBool::new(false);
     let heard = move || {
         if asked.swap(true, Ordering::Relaxed) {
-            output::end_in_the_middle();
+            output::exit_interrupted();
         }
         stop();
         if io::stderr().is_terminal() {
-            // Not behind a line of progress.
+            // End the progress line first.
             output::tell(" ");
         }
         output::tell(answer);
@@ -89,7 +88,7 @@ fn listen(heard: impl Fn() + Send + 'static) -> io::Result<()> {
     Ok(())
 }
 
-/// Returns true if whoever started the program, such as `nohup`, lets it ignore SIGHUP.
+/// Returns true if the parent process, such as `nohup`, has set SIGHUP to be ignored.
 #[cfg(unix)]
 fn outlives_its_terminal() -> bool {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();

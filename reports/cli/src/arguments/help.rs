@@ -60,7 +60,7 @@ mod tests {
 
     #[test]
     #[cfg(unix)]
-    fn each_visible_command_has_one_task_and_one_line() {
+    fn the_help_lists_each_visible_command_once_within_100_columns() {
         let mut program = crate::arguments::definition();
         let mut listed: Vec<&str> = TASKS.iter().flat_map(|(_, names)| *names).copied().collect();
         listed.sort_unstable();

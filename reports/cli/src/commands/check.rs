@@ -93,7 +93,7 @@ pub(super) struct SizeArguments {
 impl SizeArguments {
     pub(super) fn size(self) -> Result<ModelSize, CliError> {
         let (servers, clients) = (self.servers.unwrap_or(3), self.clients.unwrap_or(2));
-        // Besides them, the storage.
+        // The storage is a node too.
         let nodes = usize::from(servers) + usize::from(clients) + 1;
         if nodes > MOST_NODES {
             return Err(CliError::Asked(format!(
@@ -108,7 +108,7 @@ impl SizeArguments {
     }
 }
 
-/// The configurations of these locks, or of all.
+/// Returns the model configurations of these locks, or of all locks if none is named.
 pub(super) fn chosen(
     names: &[String],
     size: ModelSize,
@@ -192,7 +192,7 @@ fn models(size: ModelSize) -> Vec<&'static str> {
 }
 
 impl Check {
-    /// The locks that were asked for, in either way.
+    /// The locks from the arguments and from `--protocol`.
     fn locks(&self) -> Vec<String> {
         [&self.protocols[..], &self.protocol].concat()
     }
@@ -218,12 +218,12 @@ impl Check {
     }
 }
 
-/// The line that tells how far a check has come, on a terminal.
+/// The progress line of a check, and its limits on time and memory.
 struct Watch {
     bar: ProgressBar,
-    /// The things that are counted beside moves.
+    /// What the progress line counts: states or walks.
     counted: &'static str,
-    /// The longest time that it may take.
+    /// The time limit.
     budget: Option<Duration>,
 }
 
@@ -235,13 +235,13 @@ impl Watch {
             bar.set_prefix(format!("{place}/{all} {protocol}"));
             let template = "{prefix}: {wide_msg}";
             bar.set_style(
-                indicatif::ProgressStyle::with_template(template).expect("a good template"),
+                indicatif::ProgressStyle::with_template(template).expect("the template is valid"),
             );
         }
         Self { bar, counted: "states", budget: None }
     }
 
-    /// Over random walks, not states, for so long.
+    /// Counts random walks instead of states.
     fn of_walks(self, budget: Option<Duration>) -> Self {
         Self { counted: "walks", budget, ..self }
     }
@@ -252,7 +252,7 @@ impl Watch {
         stop: &AtomicBool,
     ) -> T {
         let (mut told, mut looked) = (Duration::ZERO, Duration::ZERO);
-        // A lock whose states have no end would take the machine down before a limit stops it.
+        // An unbounded model would exhaust the machine's memory before it reaches the state limit.
         let (room, mut full) = (room(), false);
         let mut watch = |progress: SearchProgress| {
             let now = self.bar.elapsed();
@@ -288,17 +288,17 @@ impl Watch {
     }
 }
 
-/// The memory of this process, in MiB, where the system tells.
+/// The resident memory of this process in MiB, if the system reports it.
 fn memory() -> Option<u64> {
-    told_by_the_system("/proc/self/status", "VmRSS:")
+    read_mebibytes("/proc/self/status", "VmRSS:")
 }
 
 /// The memory that this process may use, in MiB: three quarters of what is free.
 fn room() -> Option<u64> {
-    Some(memory()? + told_by_the_system("/proc/meminfo", "MemAvailable:")? / 4 * 3)
+    Some(memory()? + read_mebibytes("/proc/meminfo", "MemAvailable:")? / 4 * 3)
 }
 
-fn told_by_the_system(file: &str, name: &str) -> Option<u64> {
+fn read_mebibytes(file: &str, name: &str) -> Option<u64> {
     let status = std::fs::read_to_string(file).ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix(name))?;
     let kib: u64 = line.trim().strip_suffix("kB")?.trim().parse().ok()?;

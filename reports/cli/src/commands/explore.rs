@@ -58,7 +58,7 @@ impl Explore {
     }
 }
 
-/// Answers a browser. Who does not wait for the answer gets none.
+/// Responds to one request, and ignores a client that has disconnected.
 fn answer(request: Request, page: &str, model: &locklab_models::Explorer) {
     let typed = |text: String, kind: &str| {
         let header = Header::from_bytes("Content-Type", kind).expect("a header");

@@ -182,7 +182,7 @@ impl Gate {
         Ok(Some(baseline))
     }
 
-    /// Reads or produces the report to judge; `None` if the run was interrupted.
+    /// Reads or produces the report to compare; `None` if the run was interrupted.
     fn results(
         &self,
         baseline: Option<&Baseline>,

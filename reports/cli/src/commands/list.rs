@@ -72,8 +72,7 @@ impl List {
             }
         };
         let text = if self.json {
-            let mut text =
-                serde_json::to_string_pretty(&listed).expect("names have a form in JSON");
+            let mut text = serde_json::to_string_pretty(&listed).expect("names can be serialized");
             text.push('\n');
             text
         } else if let (Some(lock), []) = (&self.lock, &listed[..]) {
@@ -148,8 +147,7 @@ fn with_aliases(lock: &RegisteredLock) -> Listed {
     Listed { name: lock.name().to_owned(), about }
 }
 
-/// The settings of one lock; or all that there are: the numbers of a scenario, and what locks have,
-/// each with these.
+/// Returns the settings of one lock, or else those of scenarios and of all locks.
 fn settings(lock: Option<&str>) -> Result<Vec<Listed>, CliError> {
     let shelf = program::locks();
     if let Some(lock) = lock {
@@ -187,7 +185,7 @@ fn duration(bounds: DurationBounds) -> Listed {
     Listed { name: path.to_owned(), about }
 }
 
-/// The entries that are listed of a key: one for all locks that mean the same by it.
+/// Returns one entry for each group of locks in which a key has the same meaning.
 fn of_key(key: &str, locks: &[&Description]) -> Vec<Listed> {
     let mut groups: Vec<(&Setting, Vec<&str>, Vec<String>)> = Vec::new();
     for lock in locks {

@@ -26,7 +26,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// No soak lasts longer: its record has to fit into memory.
+/// The record of a soak test must fit in memory.
 const LONGEST_SOAK: Duration = Duration::from_secs(24 * 3600);
 
 /// Runs a lock as local processes, in real time.
@@ -119,7 +119,7 @@ impl Live {
             if let (Some(_), [lock]) = (calls.path(&scenario.name), shelf.entries()) {
                 scenario = scenario.effective_for(lock.description());
             }
-            // The option goes before what a scenario says of one lock, too.
+            // `--servers` also overrides the scenario's settings for a single lock.
             for lock in shelf.entries().iter().filter(|_| self.servers.is_some()) {
                 scenario.lock.unset_everywhere(lock.description().servers_key);
             }
@@ -161,7 +161,7 @@ impl Live {
         self.scenario.as_deref().unwrap_or("calm")
     }
 
-    /// The command that runs the same again.
+    /// The command that repeats this run.
     fn command(&self, calls: &ReplayCommands) -> String {
         let protocol = self.protocol.as_deref().unwrap_or_default();
         let mut command = if self.soak {
@@ -183,7 +183,7 @@ impl Live {
         command
     }
 
-    /// The scenario as the other options have it.
+    /// Applies `--servers`, `--clients` and `--for`.
     fn set(&self, mut scenario: Scenario) -> Scenario {
         if let Some(servers) = self.servers {
             scenario.servers = Some(usize::from(servers));
@@ -241,7 +241,7 @@ impl Live {
             Some(one) => vec![named::scenario(one, &locks, &mut calls)?],
         };
         let markdown = self.markdown.as_deref().map(Output::at).transpose()?;
-        // By its own name, whichever was typed.
+        // The user may have typed an alias.
         let protocol = self.protocol.as_ref().and(locks.names().first().copied());
         let pairs: Vec<Pair> = pairs(&scenarios, protocol);
         let options = Options { traces: false, ..options.clone() };

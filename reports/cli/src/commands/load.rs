@@ -27,7 +27,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// The lightest load, in locks a second, unless somebody says which loads there are to be.
+/// The first rate in requests per second, without `--rate`.
 const LIGHTEST: u32 = 10;
 
 /// Measures the throughput and acquire latency of each lock.
@@ -81,9 +81,9 @@ pub(crate) struct Load {
     numbers: OwnNumberOptions,
 }
 
-/// The circumstances of a curve.
+/// The parameters of one curve.
 struct Situation<'a> {
-    /// The place of the clients, if one was asked for.
+    /// The region from `--clients-in`.
     place: Option<&'a str>,
     /// The number of groups of servers.
     groups: u32,
@@ -147,7 +147,7 @@ impl Load {
         Ok(exit)
     }
 
-    /// The scenario, or the same for each place of clients and each number of groups that was asked for.
+    /// Returns each combination of `--clients-in` and `--groups`.
     fn situations(
         &self,
         scenario: &Scenario,
@@ -185,7 +185,8 @@ impl Load {
             let mut there = scenario.clone();
             let mut topology = topology.map_err(CliError::Asked)?;
             if self.scenario.is_none() && self.deployment.system.is_none() {
-                // The way to the data is not what is measured.
+                // Keep the storage next to the clients, so that only the lock's latency is
+                // measured.
                 topology.storage.clone_from(place);
             }
             there.network.topology = Some(topology);
@@ -194,7 +195,8 @@ impl Load {
         there.collect()
     }
 
-    /// The curves in the order of the locks, and the number of those that are missing because somebody stopped it.
+    /// Returns the curves in the order of the locks, and how many are missing after an
+    /// interruption.
     fn curves(
         &self,
         registry: &Registry,

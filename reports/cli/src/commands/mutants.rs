@@ -73,14 +73,14 @@ pub(crate) struct Mutants {
     quiet: bool,
 }
 
-/// Something to try: a mutant, or the tree as it is for one lock or model.
+/// One trial: of a mutant, or of the unchanged code of one lock or model.
 struct Job<'a> {
     mutant: Option<&'a Mutant>,
     name: String,
     task: TrialTask,
     /// The [key](kept::key) of its trial.
     key: String,
-    /// In which batch it is built.
+    /// The index of the batch that builds it.
     batch: usize,
 }
 
@@ -104,14 +104,14 @@ impl Mutants {
         let stop = Arc::new(AtomicBool::new(false));
         on_ctrl_c(&stop)?;
         let (score, impossible) = self.score(&all, &chosen, json.as_ref(), &stop)?;
-        // First of all, for a file may not be writable any more.
+        // Print first, in case a file can no longer be written.
         output::print(&score.page(terminal));
         if let Some(json) = json {
             let text = score.to_json();
             json.write(|file| file.write_all(text.as_bytes()));
         }
         if let Some(file) = file {
-            // A first record has none before it.
+            // The file does not exist on the first run.
             let before = self.record.as_deref().and_then(|path| fs::read_to_string(path).ok());
             let text = record::track_record(&all, &score, &bugs, &before.unwrap_or_default());
             file.write(|file| file.write_all(text.as_bytes()));
@@ -121,7 +121,7 @@ impl Mutants {
         }
         match (impossible, score.exit()) {
             (Some(why), _) => Err(CliError::Asked(why)),
-            // Something killed trials, and nobody asked to stop.
+            // Trials were killed, although the user did not interrupt the command.
             (None, Exit::Stopped) if !stop.load(Ordering::Relaxed) => Ok(Exit::Undecided),
             (None, exit) => Ok(exit),
         }
@@ -140,7 +140,7 @@ impl Mutants {
         Ok(all.iter().filter(wanted).collect())
     }
 
-    /// The score, and the reason why some of it cannot be had, if there is one.
+    /// Returns the score, and the error that prevented some trials, if any.
     fn score(
         &self,
         all: &[Mutant],
@@ -149,7 +149,7 @@ impl Mutants {
         stop: &AtomicBool,
     ) -> Result<(Score, Option<String>), CliError> {
         let build_folder = BuildFolder::of(&self.tree).map_err(CliError::asked)?;
-        // Whichever are chosen, all are built together, so that the next call finds them built.
+        // Build all mutants, so that a later command with another selection reuses the programs.
         let all: Vec<&Mutant> = all.iter().collect();
         let mut batches = tree::batches(build_folder.tree(), &all).map_err(CliError::asked)?;
         let is_chosen = |id: &String| chosen.iter().any(|mutant| mutant.id == *id);
@@ -177,7 +177,7 @@ impl Mutants {
             match build_folder.build(&batches[*place]) {
                 Ok(program) => drop(programs.insert(*place, program)),
                 Err(_) if stop.load(Ordering::Relaxed) => break,
-                // The mistakes of the other batches can be tried all the same.
+                // The other batches can still be tested.
                 Err(wrong) => {
                     unbuilt.get_or_insert(wrong);
                 }
@@ -192,7 +192,7 @@ impl Mutants {
         Ok((score, unbuilt.or(impossible)))
     }
 
-    /// The trials to make, the longest first, so that all cores end together.
+    /// Returns the trials, the longest first, so that all cores finish together.
     fn jobs_of<'a>(
         &self,
         chosen: &[&'a Mutant],
@@ -247,17 +247,17 @@ impl Mutants {
         if !self.quiet && is_watched() {
             bar.set_draw_target(ProgressDrawTarget::stderr());
             let template = "{bar:30} {pos}/{len} in {elapsed}  {wide_msg}";
-            bar.set_style(ProgressStyle::with_template(template).expect("a good template"));
+            bar.set_style(ProgressStyle::with_template(template).expect("the template is valid"));
             bar.enable_steady_tick(Duration::from_millis(200));
         }
         bar
     }
 }
 
-/// So many runs of the slowest lock take a few seconds.
+/// Multiplied by a lock's `turns`, this many runs take a few seconds.
 const RUNS_A_TURN: u64 = 75;
 
-/// So many runs of the slowest of these locks take a few seconds.
+/// Returns the number of runs that take a few seconds with the slowest of these locks.
 fn usual_runs(protocols: &[String]) -> u64 {
     let shelf = program::locks();
     let turns =
@@ -270,7 +270,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_lock_is_searched_for_as_long_as_the_others_and_not_as_often() {
+    fn slower_locks_get_fewer_search_runs() {
         for entry in program::locks().entries() {
             let runs = usual_runs(&[entry.name().to_owned()]);
             assert_eq!(runs, entry.description().turns as u64 * RUNS_A_TURN, "{}", entry.name());

@@ -194,7 +194,7 @@ impl Real {
         Ok((tasks, skipped))
     }
 
-    /// The servers of an adapter, each with its scenarios: those that were `asked` for, or else the usual ones.
+    /// Returns the servers of an adapter, each with the `asked` scenarios or else the default ones.
     fn servers(
         &self,
         adapter: &Adapter,
@@ -242,8 +242,8 @@ impl Real {
         }
     }
 
-    /// Reads a scenario that was named. Real locks have only a lease, so a file with other settings for all locks is
-    /// refused. Settings of certain simulated locks, and those of a scenario of the catalogue, get a warning.
+    /// Reads a scenario from `--scenario`. The only setting of a real lock is its lease, so any
+    /// other is an error in a file's `[lock]` table, and gets a warning elsewhere.
     fn asked_for(name: &str) -> Result<Scenario, CliError> {
         let mut calls = ReplayCommands::default();
         let scenario =
@@ -301,7 +301,7 @@ impl Real {
         if adapter.about.servers.first() != Some(&recipe.name) {
             command += &format!(" --server {}", self.server.as_deref().unwrap_or(&recipe.name));
         }
-        // What was asked for by its path is called so.
+        // A scenario file is named by its path.
         let is_it = |called: &&String| self.scenario(called).is_ok_and(|one| one.name == scenario);
         let called = self.scenarios.iter().find(is_it).map_or(scenario, String::as_str);
         command += &format!(" --scenario {called}");

@@ -106,11 +106,10 @@ fn guarantees() -> PossibleValuesParser {
 /// The number of bytes of a story that are printed at once.
 const PRINTED: usize = 1 << 16;
 
-/// The titles of two runs beside each other.
+/// The titles of the two runs on an HTML page.
 const UNFENCED: &str = "Without fencing";
 const FENCED: &str = "With fencing: the storage rejects stale tokens";
 
-/// The files that are written.
 struct Files {
     trace: Option<Output>,
     html: Option<Output>,
@@ -277,7 +276,7 @@ impl Run {
         Ok(if is_stopped() { Exit::Stopped } else { exit })
     }
 
-    /// The same run with a fence, if it has none, or without; none if the lock gives no token for a fence to check.
+    /// Repeats the run with fencing switched on or off; `None` if the lock issues no tokens.
     fn with_other_fence(
         pair: &Pair<'_>,
         seed: u64,
@@ -353,8 +352,8 @@ impl Run {
         Ok(if report.partial.is_some() { Exit::Stopped } else { Exit::of(&report) })
     }
 
-    /// The seed of the run to tell: the first that broke what was asked for, or else what should have
-    /// held, or else anything.
+    /// Returns the first seed that violates `--guarantee`, or any guarantee without it. Unexpected
+    /// violations come first.
     fn first_broken(&self, report: &Report) -> Option<u64> {
         let asked = |name: &str| self.guarantee.as_ref().is_none_or(|asked| asked == name);
         let cells = report.sampled().filter(|cell| asked(&cell.guarantee));
@@ -362,7 +361,7 @@ impl Run {
         broken.min().map(|(_, seed)| seed)
     }
 
-    /// The story of a run in brief, if it is printed or a page wants it.
+    /// Returns the short story of a run, or nothing if no output needs it.
     fn story(&self, run: &dyn RecordedRun, pair: &Pair<'_>, is_wanted: bool) -> Vec<StoryLine> {
         if !is_wanted && (self.quiet || self.everything) {
             return Vec::new();
@@ -370,7 +369,7 @@ impl Run {
         story::excerpt(run, pair.within.clone())
     }
 
-    /// Prints the story of a run: this one, or everything.
+    /// Prints the short story, or every event with `--everything`.
     fn tell(
         &self,
         run: &dyn RecordedRun,

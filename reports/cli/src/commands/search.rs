@@ -93,10 +93,10 @@ pub(crate) struct Search {
     quiet: bool,
 }
 
-/// The results of a search, with the files made of them.
+/// The results of a search, and where they were saved.
 struct Searched {
     found: SearchFindings,
-    /// For each finding, its folder, and whether it breaks without any fault too.
+    /// One for each finding.
     saved: Vec<Saved>,
     /// The number of plans in the corpus, and the number of new ones among them.
     corpus: Option<(usize, usize)>,
@@ -104,13 +104,13 @@ struct Searched {
     gone: Vec<Gone>,
 }
 
-/// A finding in its folder.
+/// The directory of a finding, and whether the violation also occurs without faults.
 struct Saved {
     folder: PathBuf,
     without_faults: bool,
 }
 
-/// A finding of an earlier search that did not come again.
+/// A finding of an earlier search that did not recur.
 struct Gone {
     folder: PathBuf,
     protocol: String,
@@ -143,7 +143,7 @@ impl Search {
         let (found, corpus) = self.searched(&registry, corpus, &stop)?;
         runs_are_made();
         let saved = self.saved(&registry, &found, &stop)?;
-        // What a part did not find may be in another.
+        // Another shard may have found what this one did not.
         let gone = match self.shard {
             Some(_) => Vec::new(),
             None => gone(&self.out, &found, &saved),
@@ -169,7 +169,7 @@ impl Search {
         })
     }
 
-    /// Searches; says how many plans the corpus has in the end, and how many of them are new.
+    /// Runs the search. Also returns the final size of the corpus, and the number of new plans.
     fn searched(
         &self,
         registry: &Registry,
@@ -212,7 +212,7 @@ impl Search {
         Ok((found, before.map(|before| (before + added, added))))
     }
 
-    /// The number of runs that others make first, and the number to be made here.
+    /// Returns the number of runs in earlier shards, and the number in this one.
     fn share(&self) -> (u64, u64) {
         let runs = self.runs.unwrap_or(u64::MAX);
         self.shard.map_or((0, runs), |shard| shard.share(0, runs))
@@ -238,14 +238,13 @@ impl Search {
         if !self.quiet && is_watched() {
             bar.set_draw_target(ProgressDrawTarget::stderr());
             let template = "{spinner} {pos} runs in {elapsed}, {per_sec}  {msg}";
-            bar.set_style(ProgressStyle::with_template(template).expect("a good template"));
+            bar.set_style(ProgressStyle::with_template(template).expect("the template is valid"));
             bar.enable_steady_tick(Duration::from_millis(200));
         }
         bar
     }
 
-    /// Makes each finding small and writes it into a folder of its own. After Ctrl-C they are
-    /// written as they are by then.
+    /// Shrinks and saves each finding. After Ctrl-C, they are saved without further shrinking.
     fn saved(
         &self,
         registry: &Registry,
@@ -273,7 +272,8 @@ impl Search {
         Ok(all)
     }
 
-    /// Writes a finding of a lock that had so many runs; says whether it breaks without faults.
+    /// Saves a finding, and returns whether it also occurs without faults. `runs` counts its lock's
+    /// runs.
     fn save(
         &self,
         registry: &Registry,
@@ -335,7 +335,7 @@ impl Gone {
     }
 }
 
-/// The corpus of a folder, which is made if there is none.
+/// Loads a corpus, and creates its directory if necessary.
 fn opened(folder: &Path, registry: &Registry) -> Result<Corpus, CliError> {
     std::fs::create_dir_all(folder).map_err(|error| CliError::unwritable(folder, &error))?;
     let corpus = Corpus::load(folder, &registry.names()).map_err(CliError::asked)?;
@@ -343,11 +343,10 @@ fn opened(folder: &Path, registry: &Registry) -> Result<Corpus, CliError> {
     Ok(corpus)
 }
 
-/// The findings that earlier searches left in the folder for findings, of locks that were searched
-/// now, and did not come again.
+/// Returns the findings in `out` that did not recur, although their locks were searched again.
 fn gone(out: &Path, found: &SearchFindings, saved: &[Saved]) -> Vec<Gone> {
     let Ok(entries) = std::fs::read_dir(out) else { return Vec::new() };
-    // What is hidden was left by a process that was killed while it wrote.
+    // A hidden directory is the remnant of an interrupted write.
     let is_hidden = |name: &OsStr| name.as_encoded_bytes().starts_with(b".");
     let seen = entries.flatten().filter(|entry| !is_hidden(&entry.file_name()));
     let mut folders: Vec<PathBuf> = seen.map(|entry| entry.path()).collect();

@@ -25,15 +25,15 @@ pub(crate) struct ManPage {
     command: Option<String>,
 }
 
-/// The command with the names that its arguments may have: locks, as people call them, and scenarios. A path may still be
-/// typed: shells go on to files where no name fits.
+/// Adds the names of locks and scenarios as possible values. A shell completes paths if no name
+/// matches.
 fn with_names(command: clap::Command) -> clap::Command {
     let locks = program::locks().descriptions().into_iter();
     let locks = locks.flat_map(|lock| [vec![lock.name], lock.also_called].concat());
     let mut locks: Vec<&'static str> = locks.chain(locklab_protocols::profiles::names()).collect();
     locks.sort_unstable();
     locks.dedup();
-    // They are needed until the end, and then nobody counts.
+    // The parser needs static names.
     let scenarios = catalogue::all().into_iter().map(|scenario| &*scenario.name.leak());
     let scenarios: Vec<&'static str> = scenarios.collect();
     command.mut_subcommands(|command| {

@@ -56,7 +56,7 @@ impl Shrink {
         if !self.quiet && is_watched() {
             bar.set_draw_target(ProgressDrawTarget::stderr());
             let template = "{bar:30} {pos} of at most {len} runs  {msg}";
-            bar.set_style(ProgressStyle::with_template(template).expect("a good template"));
+            bar.set_style(ProgressStyle::with_template(template).expect("the template is valid"));
         }
         let mut on_progress = |progress: shrink::ShrinkProgress| {
             bar.set_position(progress.runs);

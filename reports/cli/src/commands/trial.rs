@@ -6,8 +6,7 @@ use crate::output;
 use locklab_formats::exit::Exit;
 use locklab_mutation_testing::trial::TrialTask;
 
-/// Reads a task from standard input, and prints what came out: a line after each part of the trial, with
-/// everything until then.
+/// Reads a task from standard input. After each phase, it prints the results so far as one line.
 pub(super) fn run() -> Result<Exit, CliError> {
     let task = serde_json::from_reader(std::io::stdin().lock());
     let task: TrialTask =
@@ -17,16 +16,15 @@ pub(super) fn run() -> Result<Exit, CliError> {
     // A lock that panics is a result like any other.
     std::panic::set_hook(Box::new(|_| {}));
     let told = task.run(|trial| {
-        let text = serde_json::to_string(trial).expect("a trial has a form in JSON");
+        let text = serde_json::to_string(trial).expect("a trial can be serialized");
         output::print(&format!("{text}\n"));
     });
     told.map_err(CliError::asked)?;
     Ok(Exit::Fine)
 }
 
-/// Bounds what this process may use up. It aborts when it asks for more memory, and ends when it has
-/// computed for far longer than anybody waits for it. It leaves no core dump, and dies with whoever
-/// started it.
+/// Limits the memory and CPU time of this process, disables core dumps, and ends it with its
+/// parent.
 #[cfg(unix)]
 fn bound(task: &TrialTask) {
     use nix::sys::resource::{Resource, setrlimit};
@@ -38,7 +36,7 @@ fn bound(task: &TrialTask) {
         (Resource::RLIMIT_CORE, 0),
     ];
     for (resource, most) in bounds {
-        // Where the system has no such bound, whoever started it ends it in time.
+        // If the system lacks this limit, the parent's timeout still applies.
         let _unbounded = setrlimit(resource, most, most);
     }
     #[cfg(target_os = "linux")]

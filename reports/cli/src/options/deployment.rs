@@ -40,7 +40,8 @@ impl DeploymentOptions {
         self.system.is_some() || !self.servers_in.is_empty() || !self.clients_in.is_empty()
     }
 
-    /// Puts locks into the deployment, and warns of what they or the command cannot use.
+    /// Applies the deployment to these locks, and warns about settings that they or the command
+    /// ignore.
     pub(crate) fn deploy(
         &self,
         registry: Registry,

@@ -29,7 +29,7 @@ impl Join {
         }
     }
 
-    /// The checks join this report.
+    /// Adds the results of each `--check` file to a report.
     pub(crate) fn to(&self, report: &mut Report, quiet: bool) -> Result<(), CliError> {
         for path in &self.checks {
             let joined = report.join(load(path)?).map_err(|why| {
@@ -54,7 +54,6 @@ impl Join {
     }
 }
 
-/// The report of checks in a file.
 fn load(path: &Path) -> Result<checks::ModelReport, CliError> {
     let text = read_text(path)?;
     checks::ModelReport::from_json(&text)

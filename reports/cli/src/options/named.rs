@@ -170,7 +170,7 @@ pub(crate) fn check_order(first: &str, second: &str) -> Result<(), CliError> {
     Ok(())
 }
 
-/// Checks that a scenario is for a lock.
+/// Fails if a scenario does not apply to a lock.
 pub(crate) fn meets(scenario: &Scenario, lock: &dyn AnyLock) -> Result<(), CliError> {
     let Some(why) = scenario.why_not_for(lock) else { return Ok(()) };
     let (scenario, protocol) = (&scenario.name, lock.name());
@@ -182,7 +182,7 @@ pub(crate) fn meets(scenario: &Scenario, lock: &dyn AnyLock) -> Result<(), CliEr
 pub(crate) struct Chosen {
     pub(crate) registry: Registry,
     pub(crate) scenarios: Vec<Scenario>,
-    /// The locks and scenarios that are left out, in a sentence.
+    /// A sentence about the locks or scenarios that were skipped.
     pub(crate) left_out: Option<String>,
 }
 
@@ -271,7 +271,7 @@ fn budgeted(scenario: Scenario, registry: &Registry) -> Result<Scenario, CliErro
     checked_leniently(&scenario, registry)
 }
 
-/// Returns the locks that a scenario is read for.
+/// Returns the locks whose settings a scenario file may contain.
 pub(crate) fn readers(registry: &Registry) -> KnownLocks<'_> {
     KnownLocks::of_program().for_registry(registry)
 }

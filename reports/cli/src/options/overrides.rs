@@ -74,7 +74,7 @@ impl OwnNumberOptions {
     }
 }
 
-/// Checks that some of these locks can have the numbers, and warns of those that cannot.
+/// Fails if `--lease` applies to none of these locks, and warns if it applies only to some.
 pub(crate) fn fits_locks(numbers: &OwnNumbers, registry: &Registry) -> Result<(), CliError> {
     let lacking = registry.entries().iter().filter(|lock| !lock.has_lease());
     let lacking: Vec<&str> = lacking.map(RegisteredLock::name).collect();
@@ -88,7 +88,7 @@ pub(crate) fn fits_locks(numbers: &OwnNumbers, registry: &Registry) -> Result<()
     Ok(())
 }
 
-/// Checks that these locks can have a lease.
+/// Fails if these locks do not accept this lease.
 pub(crate) fn fits_lease(lease: Duration, registry: &Registry) -> Result<(), CliError> {
     let numbers = OwnNumbers { lease: Some(lease), ..OwnNumbers::default() };
     fits_locks(&numbers, registry)?;
@@ -98,7 +98,7 @@ pub(crate) fn fits_lease(lease: Duration, registry: &Registry) -> Result<(), Cli
         .map_err(|wrong| unfit(&numbers.into(), &wrong))
 }
 
-/// Checks that each number has a part in the envelope over some of these faults, and that the locks can have them.
+/// Fails if an override affects none of the measured faults, or if a lock rejects it.
 pub(crate) fn fits_envelopes(
     numbers: &OwnNumbers,
     overs: &[ScalableFault],
@@ -119,7 +119,7 @@ pub(crate) fn fits_envelopes(
     Ok(())
 }
 
-/// Rewords an error in a scenario that a deployment has changed. Its place is in no file.
+/// Attributes an error in a scenario to the options that changed it, because no file contains it.
 pub(crate) fn unfit(deployment: &Deployment, error: &CliError) -> CliError {
     let why = match error {
         CliError::Scenario(error) => error.message().to_owned(),

@@ -6,46 +6,45 @@ use std::fs::Metadata;
 use std::path::{Path, PathBuf};
 use std::sync::{LazyLock, Mutex, PoisonError};
 
-/// A file of this command.
+/// A file that the command reads or writes.
 struct Claim {
     /// Its name on the command line.
     name: String,
-    /// Its path without links; none of what was open before the command began.
+    /// Its canonical path; `None` for a standard stream.
     path: Option<PathBuf>,
-    /// The number of its device, and its own there: two hard links have the same.
+    /// Its device and inode, which hard links share.
     node: Option<(u64, u64)>,
     written: bool,
 }
 
-/// The files so far. A process runs one command.
+/// This can be global, because a process runs one command.
 static CLAIMS: LazyLock<Mutex<Vec<Claim>>> = LazyLock::new(|| Mutex::new(streams()));
 
-/// Notes that a file is read.
+/// Registers an input.
 ///
 /// # Errors
 ///
-/// If it is to be written, too.
+/// If it is also an output.
 pub(crate) fn reads(path: &Path) -> Result<(), CliError> {
-    // What is not there cannot be read, and whoever tries says so.
+    // A missing file is reported when it is opened.
     path.canonicalize().map_or(Ok(()), |real| claim(path, real, false, false))
 }
 
-/// Notes that files are written into a folder, which need not be there yet.
+/// Registers an output directory, which need not exist yet.
 ///
 /// # Errors
 ///
-/// If it is the place of another output.
+/// If it is also another output.
 pub(super) fn writes_below(folder: &Path) -> Result<(), CliError> {
     let real = folder.canonicalize().or_else(|_| std::path::absolute(folder));
     real.map_or(Ok(()), |real| claim(folder, real, true, false))
 }
 
-/// Notes that a file is written, whose path without links is `real`. If it is written `anew`, its
-/// old text may have been read.
+/// Registers an output with the canonical path `real`. With `anew`, it may also be an input.
 ///
 /// # Errors
 ///
-/// If something else is written to it, or it is an input.
+/// If it is also another output, or an input.
 pub(super) fn writes(path: &Path, real: &Path, anew: bool) -> Result<(), CliError> {
     claim(path, real.to_owned(), true, anew)
 }

@@ -11,14 +11,13 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use tempfile::NamedTempFile;
 
-/// As many links may follow on each other as Linux lets.
+/// Linux's limit on a chain of symbolic links.
 const MOST_LINKS: usize = 40;
 
 /// A file that will be written, whole or not at all.
 ///
-/// The text goes to a new file beside it, which then takes its place. A symbolic link stays: the file
-/// that it leads to is written. What is no ordinary file (a pipe, a device, `/dev/stdout`) is opened
-/// once, before the work begins, and written as it is.
+/// The text goes to a temporary file, which is then renamed. Symbolic links are followed. A pipe or
+/// device is opened before the work begins, and written directly.
 #[derive(Debug)]
 pub(crate) struct Output {
     /// The path on the command line.
@@ -26,23 +25,22 @@ pub(crate) struct Output {
     place: Place,
 }
 
-/// The place that a path leads to.
 #[derive(Debug)]
 enum Place {
-    /// An ordinary file, or none yet, by its path without links.
+    /// The canonical path of a regular file, which need not exist yet.
     File(PathBuf),
-    /// Something else, which is open.
+    /// A pipe, a device or an inherited descriptor.
     Open(File),
 }
 
 impl Output {
-    /// Makes sure before the work begins that the file can be written, and that it is no other
-    /// output and no input.
+    /// Checks before the work begins that the file is writable, and is neither an input nor another
+    /// output.
     pub(crate) fn at(path: &Path) -> Result<Self, CliError> {
         Self::made_sure(path, false)
     }
 
-    /// The same of a file whose old text the command reads, too: it goes on from it.
+    /// Like [`at`](Self::at), for a file that the command also reads, such as a saved state.
     pub(crate) fn anew(path: &Path) -> Result<Self, CliError> {
         Self::made_sure(path, true)
     }
@@ -67,12 +65,12 @@ impl Output {
         Ok(Self { path: path.to_owned(), place })
     }
 
-    /// Writes it. If that fails, it is told, and the command goes on.
+    /// Writes the file. A failure is reported, and the command continues.
     pub(crate) fn write(&self, fill: impl FnOnce(&mut dyn Write) -> io::Result<()>) {
         self.write_unless(&|| false, fill);
     }
 
-    /// The same, but if somebody has stopped the command by the end of it, a file stays as it was.
+    /// Like [`write`](Self::write), but keeps the old file if the command is interrupted meanwhile.
     pub(crate) fn write_unless(
         &self,
         is_stopped: &dyn Fn() -> bool,
@@ -92,7 +90,7 @@ impl Output {
         match written {
             Ok(()) => {}
             Err(error) if error.kind() == ErrorKind::Interrupted => {}
-            // As on standard output: nobody wants the rest.
+            // A closed pipe is not an error, as on standard output.
             Err(error) if error.kind() == ErrorKind::BrokenPipe => {
                 UNREAD.store(true, Ordering::Relaxed);
             }
@@ -102,7 +100,7 @@ impl Output {
 }
 
 impl Place {
-    /// Follows links, also to a file that is not there yet.
+    /// Follows symbolic links, including dangling ones.
     fn of(path: &Path) -> io::Result<Self> {
         let mut path = path.to_owned();
         for _ in 0..MOST_LINKS {
@@ -124,7 +122,7 @@ impl Place {
         Err(io::Error::other("too many levels of symbolic links"))
     }
 
-    /// Makes sure that something can be written there; opens what is no ordinary file.
+    /// Checks that the path is writable, and opens it unless it is a regular file.
     fn checked(path: PathBuf) -> io::Result<Self> {
         match path.metadata() {
             Ok(data) if data.is_dir() => Err(ErrorKind::IsADirectory.into()),
@@ -145,8 +143,7 @@ impl Place {
     }
 }
 
-/// The file that this process has open under a number, if that is what a path names: `/dev/stdout`
-/// leads to `/proc/self/fd/1`.
+/// Opens a path that names a descriptor of this process, as `/dev/stdout` does.
 #[cfg(unix)]
 fn open_already(folder: &Path, name: &OsStr) -> Option<io::Result<File>> {
     use std::os::fd::AsFd;
@@ -155,7 +152,7 @@ fn open_already(folder: &Path, name: &OsStr) -> Option<io::Result<File>> {
     if !["/proc/self/fd", "/dev/fd"].into_iter().any(is_here) {
         return None;
     }
-    // What is printed goes there, too, and must go on behind it.
+    // A duplicate shares the offset, so that printed text does not overwrite the file's.
     let shared = match number {
         1 => io::stdout().as_fd().try_clone_to_owned(),
         2 => io::stderr().as_fd().try_clone_to_owned(),
@@ -169,7 +166,7 @@ fn open_already(_: &Path, _: &OsStr) -> Option<io::Result<File>> {
     None
 }
 
-/// The folder of a file.
+/// The parent directory, or `.` for a bare name.
 pub(super) fn folder_of(path: &Path) -> &Path {
     match path.parent() {
         Some(folder) if !folder.as_os_str().is_empty() => folder,
@@ -177,11 +174,11 @@ pub(super) fn folder_of(path: &Path) -> &Path {
     }
 }
 
-/// Writes a new file and puts it in the place of the old one, whose permissions it takes over.
+/// Replaces a file atomically where possible, and keeps its permissions.
 fn replace(path: &Path, fill: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
     let file = match beside(path) {
         Ok(file) => file,
-        // Its folder takes no new files, but the file itself can be written.
+        // The directory is read-only, but the file may be writable.
         Err(ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem) if path.exists() => {
             return fill(&mut emptied(path)?);
         }
@@ -197,8 +194,8 @@ fn replace(path: &Path, fill: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> 
     file.as_file().sync_all()?;
     match file.persist(path) {
         Ok(_) => Ok(()),
-        // A file that is mounted by itself, as in a container, keeps its place, and so does one of
-        // somebody else in a folder like `/tmp`.
+        // A bind-mounted file cannot be replaced, nor can another user's file in a sticky
+        // directory.
         Err(refused) => match refused.error.kind() {
             ErrorKind::ResourceBusy | ErrorKind::PermissionDenied if path.exists() => {
                 let mut whole = File::open(refused.file.path())?;
@@ -209,12 +206,12 @@ fn replace(path: &Path, fill: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> 
     }
 }
 
-/// A file that is there, without its text.
+/// Opens and truncates an existing file.
 fn emptied(path: &Path) -> io::Result<File> {
     File::options().write(true).truncate(true).open(path)
 }
 
-/// A new file in the same folder.
+/// Creates a temporary file in the same directory.
 fn beside(path: &Path) -> Result<NamedTempFile, ErrorKind> {
     let mut builder = tempfile::Builder::new();
     builder.prefix(".locklab-");
@@ -223,7 +220,7 @@ fn beside(path: &Path) -> Result<NamedTempFile, ErrorKind> {
         use std::os::unix::fs::PermissionsExt;
         builder.permissions(fs::Permissions::from_mode(0o666));
     }
-    // The name of the new file means nothing to anybody.
+    // The error's message would name the temporary file.
     builder.tempfile_in(folder_of(path)).map_err(|error| error.kind())
 }
 

@@ -9,8 +9,7 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 use tempfile::TempDir;
 
-/// Makes sure before the work begins that a folder can be made or written anew, and that it is no
-/// other output.
+/// Checks before the work begins that a directory can be written, and is not another output.
 pub(crate) fn folder_at(folder: &Path) -> Result<(), CliError> {
     claims::writes_below(folder)?;
     let there = folder.ancestors().find(|folder| folder.exists());
@@ -22,9 +21,8 @@ pub(crate) fn folder_at(folder: &Path) -> Result<(), CliError> {
     tried.map_err(|error| CliError::unwritable(folder, &error))
 }
 
-/// Writes the files of a folder with `fill`, all of them or none: whoever looks sees all the old ones
-/// or all the new ones, whenever the process is killed or the power fails. If that fails, it is told,
-/// and the command goes on.
+/// Writes a directory with `fill`, atomically even if the process is killed or the power fails. A
+/// failure is reported, and the command continues.
 pub(crate) fn write_folder(folder: &Path, fill: impl Fn(&Path) -> io::Result<()>) {
     let written = match folder.canonicalize() {
         Ok(old) if old.is_dir() => rewritten(&old, &fill),
@@ -52,12 +50,12 @@ fn rewritten(old: &Path, fill: Fill<'_>) -> io::Result<()> {
     let swapped = filled(parent, fill).and_then(|new| swap(new.path(), old).map(|()| new));
     let new = match swapped {
         Ok(new) => new,
-        // A folder that is mounted by itself, or whose own folder is not ours, keeps its place.
+        // A mount point cannot be swapped, nor can a directory whose parent is read-only.
         Err(error) if is_refusal(error.kind()) => return fill(old).and_then(|()| synced(old)),
         Err(error) => return Err(error),
     };
-    // The new files are there now. The old folder takes them in and comes back: somebody may stand in
-    // it, and what else lies in it is not ours.
+    // Update the old directory and swap it back. It may be a shell's working directory, or contain
+    // other files.
     match taken_in(old, new.path()).and_then(|()| swap(new.path(), old)) {
         Ok(()) => File::open(parent)?.sync_all(),
         Err(error) => {
@@ -68,7 +66,7 @@ fn rewritten(old: &Path, fill: Fill<'_>) -> io::Result<()> {
     }
 }
 
-/// A new folder in this one, with its files.
+/// Creates and fills a temporary directory in `parent`.
 fn filled(parent: &Path, fill: Fill<'_>) -> io::Result<TempDir> {
     let mut builder = tempfile::Builder::new();
     builder.prefix(".locklab-");
@@ -84,7 +82,7 @@ fn filled(parent: &Path, fill: Fill<'_>) -> io::Result<TempDir> {
     Ok(new)
 }
 
-/// Makes sure that the files of a folder outlive a power failure.
+/// Syncs a directory and its files to the disk.
 fn synced(folder: &Path) -> io::Result<()> {
     for entry in folder.read_dir()? {
         File::open(entry?.path())?.sync_all()?;
@@ -92,7 +90,7 @@ fn synced(folder: &Path) -> io::Result<()> {
     File::open(folder)?.sync_all()
 }
 
-/// Puts the files of a folder into another one, too, without a copy where that can be.
+/// Links or copies the files of one directory into another.
 fn taken_in(from: &Path, to: &Path) -> io::Result<()> {
     for entry in from.read_dir()? {
         let entry = entry?;
@@ -109,7 +107,7 @@ fn is_refusal(kind: ErrorKind) -> bool {
     matches!(kind, CrossesDevices | PermissionDenied | ReadOnlyFilesystem | ResourceBusy)
 }
 
-/// Lets two folders change their names, in one step where the file system can do that.
+/// Exchanges two directories, atomically if the file system supports that.
 fn swap(one: &Path, other: &Path) -> io::Result<()> {
     #[cfg(target_os = "linux")]
     {

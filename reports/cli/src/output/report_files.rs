@@ -24,7 +24,7 @@ pub(crate) struct OutputFiles {
     markdown: Option<PathBuf>,
 }
 
-/// The same, made sure of before the work begins.
+/// The output files, once they are known to be writable.
 #[derive(Debug)]
 pub(crate) struct OpenOutputFiles {
     html: Option<Output>,
@@ -33,7 +33,7 @@ pub(crate) struct OpenOutputFiles {
 }
 
 impl OutputFiles {
-    /// Makes sure that the files can be written.
+    /// Checks that the files can be written.
     pub(crate) fn open(&self) -> Result<OpenOutputFiles, CliError> {
         let at = |path: &Option<PathBuf>| path.as_deref().map(Output::at).transpose();
         Ok(OpenOutputFiles {
@@ -45,13 +45,13 @@ impl OutputFiles {
 }
 
 impl OpenOutputFiles {
-    /// Returns two flags: some file needs a report, and it needs the stories of failures.
+    /// Returns whether any file is requested, and whether one needs the stories of failures.
     pub(crate) fn wants(&self) -> (bool, bool) {
         let stories = self.html.is_some();
         (stories || self.junit.is_some() || self.markdown.is_some(), stories)
     }
 
-    /// Writes them, with the searches behind the table and the errors of the runs that failed.
+    /// Writes a comparison, with the searches behind its table and the errors of failed runs.
     pub(crate) fn write(&self, report: &Report, searches: Option<&Searches>, errors: &[String]) {
         let html = |report: &Report| html::searched_report(report, searches);
         let junit = |report: &Report| junit::junit_with_errors(report, errors);
@@ -59,12 +59,12 @@ impl OpenOutputFiles {
         self.render(report, [&html, &junit, &markdown]);
     }
 
-    /// Writes them for a report of `locklab test`.
+    /// Writes a report of `locklab test`.
     pub(crate) fn write_test(&self, report: &TestReport) {
         self.render(report, [&html::test_report, &test_report::junit, &markdown::test_markdown]);
     }
 
-    /// Writes them for the summary of a search.
+    /// Writes the summary of a search.
     pub(crate) fn write_search(&self, summary: &Summary) {
         let html = |summary: &Summary| html::search(summary, None);
         self.render(summary, [&html, &junit::search_junit, &markdown::search_markdown]);

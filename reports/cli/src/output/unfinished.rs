@@ -5,7 +5,7 @@ use std::sync::{Mutex, PoisonError};
 
 static UNFINISHED: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
 
-/// A file or folder that is worth nothing yet, until this is dropped.
+/// Marks a file or directory as incomplete until this is dropped.
 pub(super) struct Unfinished(PathBuf);
 
 impl Unfinished {
@@ -22,12 +22,12 @@ impl Drop for Unfinished {
     }
 }
 
-/// Ends the program with 130, and leaves nothing behind that is half written.
-pub(crate) fn end_in_the_middle() -> ! {
-    // Nobody begins or finishes a file any more.
+/// Removes the incomplete files, and exits with 130.
+pub(crate) fn exit_interrupted() -> ! {
+    // Holding the lock keeps other threads from starting or finishing a file.
     let all = UNFINISHED.lock().unwrap_or_else(PoisonError::into_inner);
     for path in all.iter() {
-        // What cannot be removed stays, and bears a name that says whose it is.
+        // A file that cannot be removed is recognisable by its `.locklab-` prefix.
         let _ =
             if path.is_dir() { std::fs::remove_dir_all(path) } else { std::fs::remove_file(path) };
     }

@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn other_systems_get_their_own_names_or_a_comment() {
+    fn homebrew_gets_its_formula_names_and_a_comment_for_unknown_packages() {
         let lines = commands("kazoo", &["zookeeper", "etcd", "moto"], Manager::Brew);
         assert!(lines[0].starts_with('#') && lines[0].contains("zookeeper"), "{lines:?}");
         assert_eq!(

@@ -14,7 +14,7 @@ use locklab_scenarios::program;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// The locks whose border is drawn.
+/// Returns the timed models of these locks, or all timed models.
 fn chosen(names: &[String]) -> Result<Vec<Box<dyn ErasedBorder>>, CliError> {
     if names.is_empty() {
         return Ok(borders(&program::locks().descriptions()));
@@ -46,7 +46,7 @@ fn chosen(names: &[String]) -> Result<Vec<Box<dyn ErasedBorder>>, CliError> {
 }
 
 impl Check {
-    /// Draws the borders.
+    /// Finds and prints the thresholds of each lock.
     pub(super) fn run_timed(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         let mut searches = chosen(&self.locks())?;
         if let Some(servers) = self.size.servers {

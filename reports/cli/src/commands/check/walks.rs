@@ -12,13 +12,12 @@ use serde::Serialize;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// A walk ends after so many moves.
+/// The maximum number of steps in a walk.
 const LONGEST: usize = 2_000;
 
-/// The name and the version of the format.
 const SCHEMA: &str = "locklab/walks/1";
 
-/// All walks, for programs.
+/// The JSON report.
 #[derive(Serialize)]
 struct WalksReport {
     schema: &'static str,
@@ -36,12 +35,12 @@ struct WalkRow {
     moves: u64,
     longest: usize,
     missed: Vec<&'static str>,
-    /// The watched guarantees that no walk put to the test.
+    /// The watched guarantees that no walk exercised.
     not_exercised: Vec<&'static str>,
     broken: Option<BrokenWalk>,
 }
 
-/// The break that a walk found.
+/// The violation that a walk found.
 #[derive(Serialize)]
 struct BrokenWalk {
     guarantee: &'static str,
@@ -78,7 +77,7 @@ impl WalkRow {
         }
     }
 
-    /// Walks that missed a goal, or never tried what they watched, have not looked.
+    /// Walks that missed a goal or did not exercise a guarantee are inconclusive.
     fn exit(&self) -> Exit {
         match (&self.broken, self.missed.is_empty() && self.not_exercised.is_empty()) {
             (Some(_), _) => Exit::Broken,
@@ -116,7 +115,7 @@ impl WalkRow {
 }
 
 impl Check {
-    /// Walks in every configuration in which something should hold.
+    /// Runs walks in each configuration that promises a guarantee.
     pub(super) fn run_walks(&self, checks: &[Box<dyn ModelCheck>]) -> Result<Exit, CliError> {
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let stop = Arc::new(AtomicBool::new(false));
@@ -151,7 +150,7 @@ impl Check {
             }
         }
         if let Some(json) = json {
-            let text = serde_json::to_string_pretty(&report).expect("a report has a form in JSON");
+            let text = serde_json::to_string_pretty(&report).expect("a report can be serialized");
             json.write(|file| writeln!(file, "{text}"));
         }
         let walks: u64 = report.walks.iter().map(|row| row.walks).sum();

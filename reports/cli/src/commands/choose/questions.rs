@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bad_answer_is_asked_again() {
+    fn an_invalid_answer_repeats_the_question() {
         let (result, dialogue) = interview(
             "\nl\na long job\nages\n20 min\n40s\nreddis\nRedis 7, AWS DynamoDB\ny\n\nY\n",
         );
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn the_end_of_input_is_not_an_answer() {
+    fn the_end_of_input_is_an_error() {
         assert!(interview("waste\n").0.is_err());
     }
 }

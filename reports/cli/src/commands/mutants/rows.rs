@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// The rows so far.
+/// The results of the finished trials.
 pub(super) struct Rows<'a> {
     chosen: &'a [&'a Mutant],
     file: Option<&'a Output>,
@@ -23,8 +23,7 @@ pub(super) struct Rows<'a> {
 }
 
 impl<'a> Rows<'a> {
-    /// Those that are known already, in the order of the mutants that were chosen, to be kept in a
-    /// file.
+    /// Starts from the saved results in `score`, and keeps them in the order of `chosen`.
     pub(super) fn new(
         mut score: Score,
         chosen: &'a [&'a Mutant],
@@ -35,7 +34,7 @@ impl<'a> Rows<'a> {
         Self { chosen, file, quiet, score: Mutex::new(score), impossible: Mutex::default() }
     }
 
-    /// Makes these trials, so many at once, in the programs of their batches.
+    /// Runs the trials in parallel, each with the program of its batch.
     pub(super) fn make(
         &self,
         jobs: &[Job<'_>],
@@ -46,7 +45,7 @@ impl<'a> Rows<'a> {
         let next = Mutex::new(jobs.iter());
         let busy = Mutex::new(BTreeSet::new());
         let say = |name: &str, begins: bool| {
-            let mut busy = busy.lock().expect("nobody panicked");
+            let mut busy = busy.lock().expect("no thread has panicked");
             if begins {
                 busy.insert(name.to_owned())
             } else {
@@ -56,9 +55,9 @@ impl<'a> Rows<'a> {
         };
         let work = || {
             loop {
-                let job = next.lock().expect("nobody panicked").next();
+                let job = next.lock().expect("no thread has panicked").next();
                 let Some(job) = job.filter(|_| !stop.load(Ordering::Relaxed)) else { break };
-                // One whose batch was not built is missing.
+                // A trial whose batch did not build is reported as missing.
                 let Some(program) = programs.get(&job.batch) else { continue };
                 say(&job.name, true);
                 let planted = job.mutant.map(|mutant| mutant.id.as_str());
@@ -67,7 +66,7 @@ impl<'a> Rows<'a> {
                     Err(TrialError::Stopped) => {}
                     Err(TrialError::Killed(why)) => bar.suspend(|| note(self.quiet, &why)),
                     Err(TrialError::Impossible(why)) => {
-                        self.impossible.lock().expect("nobody panicked").get_or_insert(why);
+                        self.impossible.lock().expect("no thread has panicked").get_or_insert(why);
                         stop.store(true, Ordering::Relaxed);
                     }
                 }
@@ -83,7 +82,7 @@ impl<'a> Rows<'a> {
     }
 
     fn add(&self, job: &Job<'_>, program: &Path, trial: Trial) {
-        let mut score = self.score.lock().expect("nobody panicked");
+        let mut score = self.score.lock().expect("no thread has panicked");
         let key = job.key.clone();
         score.missing -= 1;
         match job.mutant {
@@ -100,10 +99,10 @@ impl<'a> Rows<'a> {
         }
     }
 
-    /// The score, and the reason why the rest of it cannot be had, if there is one.
+    /// Returns the score, and the error that prevented the remaining trials, if any.
     pub(super) fn finish(self) -> (Score, Option<String>) {
-        let score = self.score.into_inner().expect("nobody panicked");
-        (score, self.impossible.into_inner().expect("nobody panicked"))
+        let score = self.score.into_inner().expect("no thread has panicked");
+        (score, self.impossible.into_inner().expect("no thread has panicked"))
     }
 }
 

@@ -14,19 +14,19 @@ use std::fmt::Display;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// So many runs lie between two notes about how far it is.
+/// The number of runs between two progress notes.
 const TOLD_EVERY: u64 = 1000;
 
-/// So many differences are shown, at the most.
+/// The maximum number of differences to print.
 const SHOWN: usize = 10;
 
-/// Reads a product by the name of its recipe.
+/// Parses the name of a server configuration.
 pub(super) fn products() -> impl TypedValueParser<Value = ServerProduct> {
     PossibleValuesParser::new(ServerProduct::ALL.map(ServerProduct::recipe))
         .map(|name| ServerProduct::of_recipe(&name).expect("it is a possible value"))
 }
 
-/// Does the same to sessions of a real server and to those of its model, in so many drawn runs from this number on.
+/// Sends the same random session operations to a real server and to its model.
 pub(super) fn sessions(
     site: &Site,
     product: ServerProduct,
@@ -54,7 +54,7 @@ pub(super) fn sessions(
     Ok(tell(product, page, &differences, stop.load(Ordering::Relaxed)))
 }
 
-/// Gives a real Redis what simulated ones were given, in so many drawn runs from this number on.
+/// Sends a real Redis the commands that simulated servers received in random runs.
 pub(super) fn redis(site: &Site, (first, runs): (u64, u64), quiet: bool) -> Result<Exit, CliError> {
     let stop = Arc::new(AtomicBool::new(false));
     on_ctrl_c(&stop)?;
@@ -84,7 +84,7 @@ pub(super) fn redis(site: &Site, (first, runs): (u64, u64), quiet: bool) -> Resu
     Ok(tell("Redis", page, differences, stop.load(Ordering::Relaxed)))
 }
 
-/// Prints what was done and where the product gave another answer than its model.
+/// Prints the summary, and each response that differs from the model's.
 fn tell(product: &str, mut page: String, differences: &[impl Display], is_stopped: bool) -> Exit {
     match differences.len() {
         0 => page += &format!("All responses from {product} matched the model.\n"),

@@ -17,13 +17,13 @@ use locklab_scenarios::sim::RunOutcome;
 use locklab_scenarios::story::{self, ALL_TIME};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The nearest lock of the simulator, and what came out for it; `None` if it cannot be simulated.
+/// The closest built-in lock, and its results if the scenario can be simulated.
 type Prediction = (String, Option<Vec<Cell>>);
 
-/// So many commands are shown, at the most.
+/// The maximum number of commands to print.
 const SHOWN: usize = 5;
 
-/// The guarantees that a real lock is compared by with one of the simulator: clients see them break.
+/// The guarantees whose violations clients can observe. Only these are compared with the simulator.
 const SEEN_FROM_OUTSIDE: [&str; 3] = ["mutual-exclusion", "no-lost-update", "progress"];
 
 /// The results of real runs.
@@ -35,14 +35,14 @@ pub(super) struct Results {
     versions: BTreeMap<String, String>,
     notes: BTreeSet<String>,
     pub(super) failed: Vec<String>,
-    /// True if an adapter has promises, and ran on other servers than they are for.
+    /// True if an adapter ran on servers that its promises do not cover.
     is_elsewhere: bool,
     /// By lock, whether any client was granted it.
     was_granted: BTreeMap<String, bool>,
 }
 
 impl Results {
-    /// The results of these runs, which this command made, of those that it was to make.
+    /// Collects the finished `runs`. `tasks` also has those that were interrupted.
     pub(super) fn of(runs: &[MadeRun], tasks: &[RealTask], command: &Real) -> Self {
         let results = pooled(tasks, runs);
         let calls = ReplayCommands::default();
@@ -118,7 +118,7 @@ impl Results {
     }
 
     fn predict(&mut self, pair: &(String, String), task: &RealTask, scenario: &Scenario) {
-        // The table has none for the twin with the other kind of storage.
+        // The table has no prediction for the variant with the other fencing mode.
         if let Some(simulated) = simulated_as(task)
             && scenario.name == task.scenario.name
             && !self.predicted.contains_key(pair)
@@ -128,7 +128,6 @@ impl Results {
         }
     }
 
-    /// The page for a terminal.
     pub(super) fn page(&self, terminal: &Terminal, quiet: bool) -> String {
         let mut page = String::new();
         if let ([failure, ..], false) = (&self.report.failures[..], quiet)
@@ -174,7 +173,7 @@ impl Results {
     fn table(&self, lock: &str, terminal: &Terminal) -> String {
         let of_lock = self.report.measures.iter().filter(|row| row.protocol == lock);
         let names: Vec<&str> = of_lock.map(|row| row.scenario.as_str()).collect();
-        // A lock with tokens has two of each, one for each kind of storage.
+        // A lock with tokens runs each scenario twice: with and without fencing.
         let twin = |name: &str, ending: &str| {
             names.iter().copied().find(|other| other.strip_suffix(ending) == Some(name))
         };
@@ -238,12 +237,11 @@ impl Results {
         })
     }
 
-    /// The exit of the command.
     pub(super) fn exit(&self) -> Exit {
         let failed = match (self.failed.is_empty(), self.report.runs()) {
             (true, _) if self.was_granted.values().all(|it| *it) => Exit::Fine,
             (true, _) => Exit::Undecided,
-            // No lock was put to the test: its adapter, or its servers, are no input to work with.
+            // No run finished, so the adapter or its servers do not work.
             (false, 0) => Exit::BadInput,
             (false, _) => Exit::Undecided,
         };
@@ -275,7 +273,7 @@ fn is_of(cell: &ReportCell, (protocol, scenario): &(String, String)) -> bool {
     cell.protocol == *protocol && cell.scenario == *scenario
 }
 
-/// Tells what broke, or that nothing did. Of several runs, in how many, and the shares of runs that this speaks for.
+/// Describes the violations. For several runs, it adds their count and a confidence interval.
 fn found(cells: &[&ReportCell]) -> (TextStyle, String) {
     let broken = cells.iter().filter(|cell| cell.broken_runs > 0);
     let broken: Vec<String> = broken
@@ -299,7 +297,7 @@ fn found(cells: &[&ReportCell]) -> (TextStyle, String) {
     }
 }
 
-/// The shares of all runs that fit to what was seen in these.
+/// The confidence interval of the violation rate.
 fn rate(cell: &ReportCell) -> String {
     let share = |millionths: u32| f64::from(millionths) / 1e6;
     let least = percent(share(cell.break_rate.least), 0);

@@ -12,7 +12,7 @@ use locklab_scenarios::search::{
 use locklab_scenarios::sim::fault::FaultSpec;
 use std::fmt::Write as _;
 
-/// The page; `stopped` says whether somebody stopped it, and of how many runs.
+/// `stopped` is whether the search was interrupted, and how many runs were planned.
 pub(super) fn page(
     searched: &Searched,
     summary: &Summary,
@@ -36,7 +36,7 @@ pub(super) fn page(
     page + &summary.conclusion(terminal)
 }
 
-/// Says how far it came, if somebody stopped it.
+/// Describes the progress of an interrupted search.
 pub(super) fn partial(
     found: &SearchFindings,
     (stopped, of): (bool, Option<u64>),
@@ -91,7 +91,7 @@ fn reached(coverage: &SearchCoverage, terminal: &Terminal) -> String {
     page
 }
 
-/// One line for each kind of fault that was felt.
+/// One line for each kind of fault that had an effect.
 fn faults(coverage: &SearchCoverage) -> String {
     let mut page = format!("\n  {:<14}", "runs per fault");
     let _ = writeln!(
@@ -114,7 +114,7 @@ fn faults(coverage: &SearchCoverage) -> String {
     page
 }
 
-/// The bounds that clean runs support.
+/// The upper bounds on the violation rates.
 fn sure(searched: &Searched, summary: &Summary, terminal: &Terminal) -> String {
     let mut page =
         "\nUpper bound on the violation rate of such runs (95 % confidence):\n".to_owned();
