@@ -60,7 +60,8 @@ pub(super) struct Build {
 impl Build {
     pub(super) fn new(root: &Path, name: &str, context: &Path, source: String) -> Self {
         let name = name.replace(|it: char| !it.is_ascii_alphanumeric() && it != '_', "-");
-        let (prefix, context) = (root.join(".locklab").join(name), context.to_owned());
+        let prefix = root.join(".locklab").join(name);
+        let context = context.to_owned();
         Self { prefix, context, source, ..Self::default() }
     }
 
@@ -143,7 +144,8 @@ impl Build {
         let text = super::read(&directory.join("package.json")).unwrap_or_default();
         let package: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
         let own = Some("heroku-postbuild").filter(|it| package["scripts"][it].is_string());
-        let (run, build) = ("npm run --if-present", own.unwrap_or("build"));
+        let run = "npm run --if-present";
+        let build = own.unwrap_or("build");
         self.run_in(directory, &format!("{run} heroku-prebuild && {install} && {run} {build}"));
     }
 
@@ -174,7 +176,8 @@ impl Build {
             }
             Line::Kept(_) => None,
         }));
-        let (source, programs) = (&self.source, Vec::from_iter(programs).join("`, `"));
+        let source = &self.source;
+        let programs = Vec::from_iter(programs).join("`, `");
         let withheld = Vec::from_iter(self.withheld.iter().cloned()).join(", ");
         let notes = [
             (!programs.is_empty()).then(|| format!(

@@ -126,7 +126,8 @@ impl Project {
         let scope = scope(files, start, directory, draft)?;
         let mut loader = Loader::new(draft);
         let whole = loader.load(files, (directory, &scope), 0)?;
-        let (mut homes, mut services) = (loader.homes, Vec::new());
+        let mut homes = loader.homes;
+        let mut services = Vec::new();
         for (name, keys) in entries(&whole["services"]) {
             let directory = homes.remove(name).unwrap_or_default();
             let secrets = secrets(keys, &whole, draft);
@@ -182,7 +183,8 @@ impl Service {
         key: &str,
         draft: &mut Draft,
     ) -> Result<Option<Vec<String>>, String> {
-        let (name, references) = (&self.name, &mut draft.references);
+        let name = &self.name;
+        let references = &mut draft.references;
         let line = match &self.keys[key] {
             Value::Null => return Ok(None),
             Value::String(line) => line,
@@ -230,8 +232,8 @@ impl Service {
     pub(super) fn env_files(&self, draft: &mut Draft) -> Result<Vec<EnvFile>, String> {
         let mut files = Vec::new();
         for entry in list(&self.keys["env_file"]) {
-            let (path, format) =
-                (Path::new(entry["path"].as_str().unwrap_or_default()), &entry["format"]);
+            let path = Path::new(entry["path"].as_str().unwrap_or_default());
+            let format = &entry["format"];
             if !format.is_null() && format != "raw" {
                 return Err(format!(
                     "`env_file` of `{}` has the unknown format {format}; write `raw` or none",
@@ -271,7 +273,8 @@ impl Service {
         let first = list(&self.keys["ports"]).first()?;
         let short = text(first).unwrap_or_default();
         let mut parts = short.trim_end_matches("/tcp").rsplit(':').map(str::to_owned);
-        let (inside, outside) = (parts.next(), parts.next());
+        let inside = parts.next();
+        let outside = parts.next();
         let outside = text(&first["published"]).or(outside)?;
         (text(&first["target"]).or(inside)? != outside).then(|| outside.parse().ok())?
     }

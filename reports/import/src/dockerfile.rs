@@ -139,7 +139,8 @@ pub(super) fn read(
             draft.shown(&request.file)
         ));
     }
-    let (globals, images) = Default::default();
+    let globals = Variables::new();
+    let images = BTreeMap::new();
     let mut reader = Reader { dockerfile: &dockerfile, request, build, draft, globals, images };
     for argument in dockerfile.global_args() {
         let declared = reader.arguments(&argument.arguments.value, &reader.globals.clone());
@@ -224,7 +225,8 @@ impl Reader<'_, '_> {
     }
 
     fn stage(&mut self, position: usize) -> Image {
-        let (dockerfile, known) = (self.dockerfile, self.images.get(&position));
+        let dockerfile = self.dockerfile;
+        let known = self.images.get(&position);
         let Some(stage) = dockerfile.stages().nth(position).filter(|_| known.is_none()) else {
             return known.cloned().unwrap_or_default();
         };
@@ -272,7 +274,8 @@ impl Reader<'_, '_> {
                 Instruction::Healthcheck(it) => image.set_health_check(it),
                 Instruction::Run(it) => self.run(&mut image, it),
                 Instruction::Cmd(it) => {
-                    (image.command, has_command) = (image.words(&it.arguments), true)
+                    image.command = image.words(&it.arguments);
+                    has_command = true;
                 }
                 Instruction::Entrypoint(it) => {
                     image.entrypoint = image.words(&it.arguments);

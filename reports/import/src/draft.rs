@@ -114,7 +114,8 @@ impl Draft {
             return Some(file.to_owned());
         }
         let name = file.file_name()?.to_str()?;
-        let (stem, bare) = (name.trim_end_matches(".env"), name.trim_start_matches('.'));
+        let stem = name.trim_end_matches(".env");
+        let bare = name.trim_start_matches('.');
         let examples = ["example", "sample", "template", "dist"].into_iter().flat_map(|it| {
             [
                 format!("{name}.{it}"),

@@ -107,7 +107,8 @@ impl Place<'_> {
         if let Some((option, path)) = word.split_once('=').filter(|it| it.1.starts_with('/')) {
             return format!("{option}={}", self.word(path));
         }
-        let (path, is_absolute) = (normal(&self.inside.join(word)), word.starts_with('/'));
+        let path = normal(&self.inside.join(word));
+        let is_absolute = word.starts_with('/');
         let found = self.files.find(&path).filter(|found| {
             let is_known = found.exists() || self.files.copied.iter().any(|it| it.0 == path);
             let has_moved = word.contains(['/', '.']) && *found != normal(&self.outside.join(word));

@@ -2,7 +2,8 @@
 
 /// The delimiters of the here-documents that a line opens, outside quotes.
 fn delimiters(line: &str) -> Vec<&str> {
-    let (mut quote, mut is_escaped) = (None, false);
+    let mut quote = None;
+    let mut is_escaped = false;
     let words = line.split(|it: char| {
         let is_literal = std::mem::take(&mut is_escaped);
         match it {
@@ -26,7 +27,9 @@ fn delimiters(line: &str) -> Vec<&str> {
 /// Empties the lines of each here-document of `RUN`, unless it is the first word. Such a document is
 /// the input of a command, which is never kept.
 pub(super) fn without_inputs(text: &str) -> String {
-    let (mut lines, mut instruction, mut next) = (Vec::from_iter(text.lines()), String::new(), 0);
+    let mut lines = Vec::from_iter(text.lines());
+    let mut instruction = String::new();
+    let mut next = 0;
     while let Some(line) = lines.get(next).map(|it| it.trim_end()) {
         next += 1;
         if line.is_empty() || line.trim_start().starts_with('#') {

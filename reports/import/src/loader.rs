@@ -138,7 +138,8 @@ impl<'a> Loader<'a> {
         let first = files.first().and_then(|it| it.parent());
         let first = first.ok_or("each entry of `include` needs a `path`")?;
         let home = paths(&entry["project_directory"]).pop().unwrap_or(first.to_owned());
-        let (mut scope, mut variables) = (scope.clone(), paths(&entry["env_file"]));
+        let mut scope = scope.clone();
+        let mut variables = paths(&entry["env_file"]);
         if variables.is_empty() {
             variables.extend(Some(home.join(".env")).filter(|it| it.is_file()));
         }

@@ -50,7 +50,8 @@ pub(super) fn of(
     build: &Build,
     draft: &mut Draft,
 ) -> BTreeMap<PathBuf, Value> {
-    let (mut mounts, mut copied) = (Mounts::default(), files.copied.clone());
+    let mut mounts = Mounts::default();
+    let mut copied = files.copied.clone();
     copied.sort_by_key(|it| it.0.components().count());
     for (inside, outside) in copied {
         let outside = files.find(&inside).filter(|it| it.is_file()).unwrap_or(outside);
@@ -59,7 +60,8 @@ pub(super) fn of(
             mounts.copy(&inside, &outside);
         }
     }
-    let (mut made, name) = (files.made.clone(), &service.name);
+    let mut made = files.made.clone();
+    let name = &service.name;
     for (volume, target) in service.volumes() {
         match volume {
             // It must not hide the checkout.

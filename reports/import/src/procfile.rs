@@ -110,8 +110,9 @@ fn add_server(key: &str, mut server: Server, draft: &mut Draft) {
         let Some(name) = name.filter(|it| it != "postgres") else { continue };
         let command = Vec::from_iter(program.split(' ').map(str::to_owned).chain([name]));
         if draft.setup.iter().all(|it| it.command != command || it.env != env) {
-            let (name, directory, env) =
-                (format!("the {kind} of {key}"), draft.root.clone(), env.clone());
+            let name = format!("the {kind} of {key}");
+            let directory = draft.root.clone();
+            let env = env.clone();
             draft.setup.insert(0, Program { name, command, directory, env, ..Program::default() });
         }
     }

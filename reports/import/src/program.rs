@@ -92,8 +92,8 @@ pub(super) fn translate(container: &Container<'_>, draft: &mut Draft) -> Program
         && (has("sh ash", shell) && flag == "-c")
         && (image.base.contains("alpine") || image.product() == "busybox")
     {
-        (*shell, *script) =
-            ("sh".to_owned(), super::shell::with_exec(script).unwrap_or(script.clone()));
+        *shell = "sh".to_owned();
+        *script = super::shell::with_exec(script).unwrap_or(script.clone());
     }
     // `${UID}:${GID}` leaves only the colon.
     let user = image.user.as_deref().map(|it| it.trim_end_matches(':'));

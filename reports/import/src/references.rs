@@ -74,11 +74,13 @@ impl References {
     /// Puts the values that are not one word into a command, apart from their secrets. Also returns
     /// the names of their variables.
     pub(super) fn spread(&mut self, line: &str) -> (String, Vec<String>) {
-        let (mut names, mut starts) = (Vec::new(), line.match_indices(MARK).step_by(2));
+        let mut names = Vec::new();
+        let mut starts = line.match_indices(MARK).step_by(2);
         let line = self.clone().replace(line, |origin, value| {
             let is_quoted = parts::words(&line[..starts.next()?.0]).is_none();
             let Origin::Variable(name, files) = origin else { return None };
-            let (words, secrets) = (parts::words(value).map(|it| it.0), secret_parts(name, value));
+            let words = parts::words(value).map(|it| it.0);
+            let secrets = secret_parts(name, value);
             if words.as_ref().is_some_and(|it| *it == [value]) || is_quoted && !secrets.is_empty() {
                 return None;
             }

@@ -26,7 +26,8 @@ impl Scope {
 
     /// Adds the variables of files. Those that it already has take precedence, and then the last file.
     pub(super) fn add(&mut self, files: &[PathBuf], draft: &mut Draft) -> Result<(), String> {
-        let (mut values, mut without_directory) = (Variables::new(), Variables::new());
+        let mut values = Variables::new();
+        let mut without_directory = Variables::new();
         for file in files {
             let lookup = |name: &str| self.values.get(name).cloned();
             env_file::read(file, false, &lookup, &mut values)?;
@@ -56,7 +57,8 @@ impl Scope {
 
     /// Replaces the variables of a text by placeholders.
     pub(super) fn interpolate(&self, text: &str, draft: &mut Draft) -> Result<String, String> {
-        let (mut unset, mut later) = (Vec::new(), Variables::new());
+        let mut unset = Vec::new();
+        let mut later = Variables::new();
         let value = env_file::expand(text, &|name| self.values.get(name).cloned(), &mut unset)?;
         for name in unset {
             draft.note(format!("`.env` does not set {name}, so it is empty."));
@@ -79,7 +81,8 @@ impl Scope {
         env: &mut Variables,
         draft: &mut Draft,
     ) -> Result<Variables, String> {
-        let (mut values, needed) = (Variables::new(), RefCell::new(Variables::new()));
+        let mut values = Variables::new();
+        let needed = RefCell::new(Variables::new());
         let lookup = |name: &str| {
             let missing = self.get(name).filter(|_| !self.provided.contains(name));
             needed.borrow_mut().extend(missing.map(|it| (name.to_owned(), it)));

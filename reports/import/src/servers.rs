@@ -167,8 +167,8 @@ pub(super) fn of_image(
         }
     }
     let port = take_port(&config, &mut words, &image, draft);
-    let (name, mut keys) =
-        (&hosts[0], Keys::from_iter(port.map(|it| ("port", i64::from(it).into()))));
+    let name = &hosts[0];
+    let mut keys = Keys::from_iter(port.map(|it| ("port", i64::from(it).into())));
     let value = |names: &[&str]| names.iter().find_map(|it| image.env.get(*it));
     for (_, key, names) in ACCOUNTS.iter().filter(|it| it.0.contains(&&*config)) {
         keys.extend(value(names).map(|it| (*key, it.as_str().into())));
@@ -216,7 +216,8 @@ pub(super) fn of_image(
 
 /// Returns the words that are not translated.
 fn redis_options(words: &[String], keys: &mut Keys, draft: &Draft) -> Vec<String> {
-    let (mut arguments, mut left) = (Vec::new(), Vec::new());
+    let mut arguments = Vec::new();
+    let mut left = Vec::new();
     let words = Vec::from_iter(words.iter().flat_map(|it| match it.split_once(' ') {
         Some((option, value)) if option.starts_with("--") => {
             vec![option.to_owned(), value.to_owned()]
@@ -252,7 +253,8 @@ fn add_init_scripts(server: &Server, image: &Image, draft: &mut Draft) {
     for (name, file) in
         std::collections::BTreeMap::from_iter(scripts).into_iter().filter(|it| it.1.is_file())
     {
-        let (shown, mut env) = (draft.shown(&file), client_variables(server));
+        let shown = draft.shown(&file);
+        let mut env = client_variables(server);
         let command = match (&*server.config, name.extension().and_then(|it| it.to_str())) {
             ("postgres", Some("sql")) => {
                 vec!["psql", "-Xq", "--set=ON_ERROR_STOP=1", "--file", &shown]
@@ -276,8 +278,8 @@ fn add_init_scripts(server: &Server, image: &Image, draft: &mut Draft) {
                 continue;
             }
         };
-        let (command, directory) =
-            (command.into_iter().map(str::to_owned).collect(), draft.root.clone());
+        let command = command.into_iter().map(str::to_owned).collect();
+        let directory = draft.root.clone();
         draft.setup.push(Program { name: shown, command, directory, env, ..Program::default() });
     }
 }

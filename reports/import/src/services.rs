@@ -201,7 +201,8 @@ fn image(
 /// Applies the keys of a service that override its image.
 fn configure(image: &mut Image, service: &Service, draft: &mut Draft) -> Result<(), String> {
     if let Some(entrypoint) = service.words("entrypoint", draft)? {
-        (image.entrypoint, image.command) = (entrypoint, Vec::new());
+        image.entrypoint = entrypoint;
+        image.command = Vec::new();
     }
     image.command = service.words("command", draft)?.unwrap_or(image.command.clone());
     let stated = |key| service.text(key).filter(|it| !it.is_empty());
@@ -225,7 +226,8 @@ fn add_variables(
     files: &[EnvFile],
     draft: &mut Draft,
 ) -> Result<Variables, String> {
-    let (name, stated) = (&service.name, &service.keys["environment"]);
+    let name = &service.name;
+    let stated = &service.keys["environment"];
     let mut env = compose::variables(stated);
     let mut of_files = project.scope.read(files, &mut env, draft)?;
     image.env.retain(|key, _| !of_files.contains_key(key) && stated.get(key).is_none());

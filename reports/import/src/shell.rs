@@ -48,7 +48,8 @@ pub(super) fn statements(script: &str) -> Option<Vec<Vec<Command<'_>>>> {
 fn chain<'a>(node: Node<'_>, script: &'a str) -> Option<Vec<Command<'a>>> {
     // The grammar puts a redirection or a pipe around the whole list before it, although it applies
     // only to the last command. Each node therefore comes with the end of what applies to it.
-    let (mut commands, mut pending) = (Vec::new(), vec![(node, None)]);
+    let mut commands = Vec::new();
+    let mut pending = vec![(node, None)];
     while let Some((node, end)) = pending.pop() {
         let only_hides_output = |it: &Node<'_>| {
             let text = script[it.byte_range()].replace(' ', "");

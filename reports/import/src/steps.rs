@@ -48,7 +48,8 @@ impl<'a> Shell<'a> {
         let mut is_lost = false;
         for (position, commands) in statements.iter().enumerate() {
             // The last statement is the script's result, so all of its commands must succeed.
-            let (may_fail, mut is_conditional) = (position + 1 < statements.len(), is_lost);
+            let may_fail = position + 1 < statements.len();
+            let mut is_conditional = is_lost;
             for command in commands {
                 if is_conditional || self.command(command).is_none() {
                     self.build.leave_out(command.text, command.is_simple && !is_conditional);
@@ -108,7 +109,9 @@ impl<'a> Shell<'a> {
             let found = self.files.find(&inside).filter(|it| !it.exists());
             if let Some(own) = found.as_ref().and_then(|it| it.strip_prefix(&context).ok()) {
                 let line = format!("mkdir -p ./{}", quote(&own.to_string_lossy()));
-                let (program, role, writes) = ("mkdir", Role::Other, Writes::Results);
+                let program = "mkdir";
+                let role = Role::Other;
+                let writes = Writes::Results;
                 self.build.push(Step { directory: context, line, program, role, writes });
             }
             self.files.made.push(inside);
@@ -152,10 +155,13 @@ impl<'a> Shell<'a> {
     }
 
     fn tool(&mut self, words: &[&str]) -> Option<()> {
-        let (place, context) = (self.place(), &self.build.context);
+        let place = self.place();
+        let context = &self.build.context;
         let directory = Some(place.outside.clone()).filter(|it| it.starts_with(context))?;
         let Call { tool, program, line, arguments } = tools::admit(words, &directory, context)?;
-        let (mut line, mut writes, mut output) = (vec![line.to_owned()], tool.writes, None);
+        let mut line = vec![line.to_owned()];
+        let mut writes = tool.writes;
+        let mut output = None;
         let mut values = arguments.iter().filter_map(|it| it.1.as_deref());
         if tool.role == Role::Pip && values.all(|it| has("pip setuptools wheel", it)) {
             return Some(());
@@ -166,7 +172,8 @@ impl<'a> Shell<'a> {
                 let name = inside.file_name().filter(|_| !path.ends_with(['/', '.']));
                 let file = format!("bin/{}", name.unwrap_or_default().display());
                 line.push(format!("-o \"$prefix\"/{}", quote(&file)));
-                (writes, output) = (Writes::Nothing, Some((inside, self.build.prefix.join(file))));
+                writes = Writes::Nothing;
+                output = Some((inside, self.build.prefix.join(file)));
                 continue;
             }
             for word in option.iter().chain(value) {

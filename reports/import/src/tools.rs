@@ -155,7 +155,8 @@ pub(super) fn admit(words: &[&str], directory: &Path, context: &Path) -> Option<
     let exists = |names: &str| parents.any(|at| names.split(' ').any(|it| at.join(it).is_file()));
     let is_refused = rest.iter().any(|it| matches(&tool.refused, it));
     (tool.manifest.as_deref().is_none_or(exists) && !is_refused).then_some(())?;
-    let (mut rest, mut arguments) = (rest.into_iter(), Vec::new());
+    let mut rest = rest.into_iter();
+    let mut arguments = Vec::new();
     while let Some(word) = rest.next() {
         let (option, value) = word.split_once('=').map_or((word, None), |it| (it.0, Some(it.1)));
         let takes_value = |list| has(list, &format!("{option}="));
@@ -171,6 +172,7 @@ pub(super) fn admit(words: &[&str], directory: &Path, context: &Path) -> Option<
             arguments.push(matches(&tool.options, word).then(|| (Some(word.to_owned()), None))?);
         }
     }
-    let (program, line) = (name.split(' ').next()?, tool.line.as_ref().unwrap_or(name));
+    let program = name.split(' ').next()?;
+    let line = tool.line.as_ref().unwrap_or(name);
     Some(Call { tool, program, line, arguments })
 }

@@ -42,8 +42,11 @@ pub(super) fn expand(text: &str, variables: &Variables, dialect: Dialect) -> Opt
 impl Lexer<'_> {
     /// Reads to the end, or to the closing brace if it is inside `depth` of them.
     fn words(&mut self, splits: bool, depth: usize) -> Option<Vec<String>> {
-        let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
-        let (is_shell, mut length) = (self.dialect == Dialect::Shell, 0);
+        let mut words = Vec::new();
+        let mut word = None::<String>;
+        let mut quote = None;
+        let is_shell = self.dialect == Dialect::Shell;
+        let mut length = 0;
         loop {
             let Some(next) = self.chars.next() else {
                 (quote.is_none() && depth == 0).then_some(())?;

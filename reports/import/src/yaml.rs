@@ -55,7 +55,8 @@ impl<'a> Reader<'a> {
 
     fn node(&mut self, depth: usize, is_key: bool) -> Result<Option<Node>, String> {
         let Some(event) = self.event()? else { return Ok(None) };
-        let (mut node, start) = (Node::default(), self.size);
+        let mut node = Node::default();
+        let start = self.size;
         let tag = event.tag().map(|it| it.original()).unwrap_or_default();
         self.size += NODE_SIZE;
         match &event {
@@ -88,7 +89,8 @@ impl<'a> Reader<'a> {
         }
         match &*tag {
             "!reset" | "!override" => {
-                (node.cleared, node.is_reset) = (vec![Vec::new()], tag == "!reset");
+                node.cleared = vec![Vec::new()];
+                node.is_reset = tag == "!reset";
             }
             "!!binary" => return self.fail("`!!binary` is not supported; write the text"),
             _ => {}
@@ -100,7 +102,9 @@ impl<'a> Reader<'a> {
     }
 
     fn mapping(&mut self, depth: usize) -> Result<Node, String> {
-        let (mut node, mut map, mut seen) = (Node::default(), Map::new(), BTreeSet::new());
+        let mut node = Node::default();
+        let mut map = Map::new();
+        let mut seen = BTreeSet::new();
         while let Some(key) = self.node(depth, true)? {
             let Value::String(key) = key.value else { return self.fail("a key must be text") };
             if !seen.insert(key.clone()) && key != "<<" {

@@ -29,7 +29,8 @@ Model-check a design:
 
 /// The output of the program without arguments.
 pub(crate) fn first_steps() -> String {
-    let (name, call) = (program::name(), program::call());
+    let name = program::name();
+    let call = program::call();
     let mut text = FIRST_STEPS.replace("locklab ", &format!("{name} "));
     if call.starts_with("cargo") {
         text += &format!("Run `{name}` as `{call}` in this checkout.\n");
@@ -39,12 +40,14 @@ pub(crate) fn first_steps() -> String {
 
 /// Replaces the flat list of commands, because the argument parser cannot group them.
 pub(super) fn grouped(program: Command) -> Command {
-    let (header, literal) = (program.get_styles().get_header(), program.get_styles().get_literal());
+    let header = program.get_styles().get_header();
+    let literal = program.get_styles().get_literal();
     let mut template = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
     for (task, names) in TASKS {
         template += &format!("\n{header}{task}:{header:#}\n");
         for command in names.iter().filter_map(|name| program.find_subcommand(name)) {
-            let (name, about) = (command.get_name(), command.get_about().unwrap_or_default());
+            let name = command.get_name();
+            let about = command.get_about().unwrap_or_default();
             template += &format!("  {literal}{name:<11}{literal:#}  {about}\n");
         }
     }

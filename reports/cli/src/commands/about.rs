@@ -54,7 +54,8 @@ impl About {
 /// Returns a product's limits and behavior, which fit on one screen.
 fn of_product(lock: &'static RegisteredLock, product: &Product, terminal: &Terminal) -> String {
     let sections = [limits(lock, false), profile::behavior_section(product)];
-    let (name, call) = (lock.name(), program::call());
+    let name = lock.name();
+    let call = program::call();
     let more =
         format!("For replay commands, known bugs and sources: {call} about {name} --details");
     format!("{}\n{}\n", with_sections(lock, sections.into(), terminal), terminal.wrap(&more, 2))
@@ -84,7 +85,8 @@ fn with_sections(lock: &RegisteredLock, sections: Vec<Section>, terminal: &Termi
 }
 
 fn of_lock(lock: &'static RegisteredLock, terminal: &Terminal) -> String {
-    let (name, call) = (lock.name(), program::call());
+    let name = lock.name();
+    let call = program::call();
     let mut sections = Vec::new();
     if let Some(product) = lock.product() {
         sections.push(limits(lock, true));

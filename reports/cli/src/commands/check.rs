@@ -92,7 +92,8 @@ pub(super) struct SizeArguments {
 
 impl SizeArguments {
     pub(super) fn size(self) -> Result<ModelSize, CliError> {
-        let (servers, clients) = (self.servers.unwrap_or(3), self.clients.unwrap_or(2));
+        let servers = self.servers.unwrap_or(3);
+        let clients = self.clients.unwrap_or(2);
         // The storage is a node too.
         let nodes = usize::from(servers) + usize::from(clients) + 1;
         if nodes > MOST_NODES {
@@ -132,7 +133,8 @@ pub(super) fn chosen(
         }),
     };
     let meant = names.iter().map(meant).collect::<Result<Vec<&str>, _>>();
-    let (typed, names) = (names, meant?);
+    let typed = names;
+    let names = meant?;
     if let Some(name) = names.iter().find(|name| !modelled.contains(name)) {
         let there = modelled.join(", ");
         return Err(CliError::Asked(format!("`{name}` has no model; locks with a model: {there}")));
@@ -173,7 +175,8 @@ fn algorithm_of(lock: &RegisteredLock) -> &str {
 fn warn_of_products(names: &[String]) {
     let locks = names.iter().filter_map(|name| program::locks().entry(name).ok());
     for lock in locks.filter(|lock| algorithm_of(lock) != lock.name()) {
-        let (name, algorithm) = (lock.name(), algorithm_of(lock));
+        let name = lock.name();
+        let algorithm = algorithm_of(lock);
         output::tell(&format!(
             "warning: `{name}` is the lock `{algorithm}` with different settings. The model checker \
              does not use those settings, so the result may not hold for `{name}`"
@@ -251,9 +254,11 @@ impl Watch {
         check: impl FnOnce(&mut dyn FnMut(SearchProgress) -> bool) -> T,
         stop: &AtomicBool,
     ) -> T {
-        let (mut told, mut looked) = (Duration::ZERO, Duration::ZERO);
+        let mut told = Duration::ZERO;
+        let mut looked = Duration::ZERO;
         // An unbounded model would exhaust the machine's memory before it reaches the state limit.
-        let (room, mut full) = (room(), false);
+        let room = room();
+        let mut full = false;
         let mut watch = |progress: SearchProgress| {
             let now = self.bar.elapsed();
             if !self.bar.is_hidden() && now > told + Duration::from_millis(200) {

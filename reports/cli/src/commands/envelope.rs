@@ -172,7 +172,8 @@ impl Envelope {
         store: &ProbeStore,
         stop: &AtomicBool,
     ) -> (Vec<EnvelopeRow>, usize) {
-        let (faults, measures) = (self.faults(), self.measures());
+        let faults = self.faults();
+        let measures = self.measures();
         let pairs: Vec<(ScalableFault, &RegisteredLock)> = faults
             .iter()
             .flat_map(|over| registry.entries().iter().map(move |entry| (*over, entry)))
@@ -225,7 +226,8 @@ impl Envelope {
                 PromiseExtent::UpTo(amount) => Some(amount),
                 PromiseExtent::Not(_) => None,
             };
-            let (most, step) = (over.most_with(numbers.lease), over.step());
+            let most = over.most_with(numbers.lease);
+            let step = over.step();
             let find = ToleranceSearch { measure: *measure, most, step, promised: up_to };
             let border = border(find, &mut probe)?;
             let names = (over, *measure, entry.name());

@@ -32,7 +32,8 @@ impl Explore {
         let subjects = check::chosen(std::slice::from_ref(&self.protocol), self.size.size()?)?;
         let wanted = usize::from(self.configuration);
         let Some(subject) = subjects.get(wanted - 1) else {
-            let (protocol, there) = (&self.protocol, subjects.len());
+            let protocol = &self.protocol;
+            let there = subjects.len();
             let message = format!(
                 "configuration {wanted} does not exist: `{protocol}` has {there} configurations"
             );

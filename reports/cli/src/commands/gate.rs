@@ -214,7 +214,8 @@ impl Gate {
             return Err(CliError::Asked(message.to_owned()));
         }
         if let Some(overridden) = report.scenarios.iter().find(|one| !one.options.is_empty()) {
-            let (name, options) = (&overridden.name, overridden.options.trim());
+            let name = &overridden.name;
+            let options = overridden.options.trim();
             return Err(CliError::Asked(format!(
                 "`{name}` was run with `{options}`, which a baseline cannot record; move these values into a scenario file"
             )));
@@ -294,7 +295,8 @@ impl Gate {
                 Some(file) => format!(" --report {}", visible_path(file)),
                 None => self.library.arguments(),
             };
-            let (call, baseline) = (program::call(), visible_path(&self.baseline));
+            let call = program::call();
+            let baseline = visible_path(&self.baseline);
             let _ = writeln!(
                 page,
                 "To accept these changes: {call} gate --baseline {baseline}{source} --update"

@@ -131,7 +131,8 @@ impl Live {
         named::meets(&scenario, lock.as_ref())?;
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let page_file = self.html.as_deref().map(Output::at).transpose()?;
-        let (heal, settle) = (story::span(scenario.heal_at), story::span(scenario.settle));
+        let heal = story::span(scenario.heal_at);
+        let settle = story::span(scenario.settle);
         let said = format!("this run takes {heal}, plus up to {settle} for recovery");
         note(self.quiet, &said);
         let options = Options { traces: !self.soak, ..options.clone() };
@@ -145,7 +146,8 @@ impl Live {
             page.write(|file| file.write_all(text.as_bytes()));
         }
         let found = Comparison::of_one_run(lock.as_ref(), &scenario, run.outcome.clone());
-        let (registry, scenarios) = (&shelf, std::slice::from_ref(&scenario));
+        let registry = &shelf;
+        let scenarios = std::slice::from_ref(&scenario);
         let seeds = Seeds::all(options.seed, 1);
         let ran = ReportContext { registry, scenarios, seeds, calls: &calls };
         let report = Report::of(&found, &ran).of_processes(&self.command(&calls));

@@ -171,7 +171,8 @@ impl Mutants {
         let needed = |place: &usize| jobs.iter().any(|job| job.batch == *place);
         let needed: Vec<usize> = (0..batches.len()).filter(needed).collect();
         let bar = self.bar(jobs.len() + needed.len());
-        let (mut programs, mut unbuilt) = (BTreeMap::new(), None);
+        let mut programs = BTreeMap::new();
+        let mut unbuilt = None;
         for (built, place) in needed.iter().enumerate() {
             bar.set_message(format!("building {} of {}", built + 1, needed.len()));
             match build_folder.build(&batches[*place]) {
@@ -204,7 +205,8 @@ impl Mutants {
                 .iter()
                 .map(|subject| subject.protocol())
                 .collect();
-        let (mut locks, mut models) = (BTreeSet::new(), BTreeSet::new());
+        let mut locks = BTreeSet::new();
+        let mut models = BTreeSet::new();
         let mut jobs = Vec::new();
         for mutant in chosen {
             let mut of_it = mutant.models.clone().unwrap_or_else(|| mutant.protocols.clone());
@@ -219,7 +221,8 @@ impl Mutants {
         }
         for name in locks.union(&models) {
             let of = |names: &BTreeSet<String>| names.get(name).cloned().into_iter().collect();
-            let (lock, model): (Vec<String>, Vec<String>) = (of(&locks), of(&models));
+            let lock: Vec<String> = of(&locks);
+            let model: Vec<String> = of(&models);
             let task = self.task((&lock, model), &[]);
             let key = kept::key(source, None, &task);
             jobs.push(Job { mutant: None, name: name.clone(), task, key, batch: 0 });

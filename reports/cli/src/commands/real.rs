@@ -177,7 +177,8 @@ impl Real {
                 for scenario in scenarios.into_iter().map(|one| required.apply(one)) {
                     let scaled = Arc::new(self.scaled_to_lease(&scenario, &adapter)?);
                     let scenario = Arc::new(scenario);
-                    let (adapter, recipe) = (&adapter, &recipe);
+                    let adapter = &adapter;
+                    let recipe = &recipe;
                     tasks.extend((1..=self.repeat).map(|number| RealTask {
                         adapter: adapter.clone(),
                         recipe: recipe.clone(),

@@ -85,7 +85,8 @@ impl Report {
             Format::Table => test_report::text(&report, false, terminal),
             Format::Details => test_report::text(&report, true, terminal),
         });
-        let (present, all) = (report.shards.len() as u64, report.shard_count);
+        let present = report.shards.len() as u64;
+        let all = report.shard_count;
         if present < all {
             output::tell(&format!("this is only {present} of {all} shards; `merge` combines them"));
         }

@@ -1,6 +1,7 @@
 //! `locklab run`: one lock in one scenario, with its story.
 
 mod cell;
+mod printed_story;
 
 use crate::error::CliError;
 use crate::options::deployment::{self, DeploymentOptions};
@@ -10,7 +11,7 @@ use crate::options::named::library::LibraryOptions;
 use crate::options::overrides::OwnNumberOptions;
 use crate::options::require::Require;
 use crate::options::run_budget::BudgetOptions;
-use crate::output::{self, Output, heading, note, story_line};
+use crate::output::{self, Output, heading, note};
 use crate::runs::run_all;
 use crate::stop::stop_runs_on_ctrl_c;
 use clap::builder::PossibleValuesParser;
@@ -20,8 +21,7 @@ use locklab_formats::exit::Exit;
 use locklab_formats::html;
 use locklab_formats::report::{Report, ReportContext, ReportFailure, ReportVerdict, Seeds};
 use locklab_formats::tables::{complaints, once, progress, several};
-use locklab_formats::terminal::{Terminal, TextStyle};
-use locklab_formats::visible::one_line;
+use locklab_formats::terminal::Terminal;
 use locklab_protocols::contract::{Fencing, Guarantee};
 use locklab_protocols::time::Time;
 use locklab_scenarios::any_lock::AnyLock;
@@ -30,7 +30,7 @@ use locklab_scenarios::recorded_run::{RecordedRun, RepeatableRun};
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::sim::text::parse_duration;
-use locklab_scenarios::story::{self, ALL_TIME, StoryDetail, StoryLine};
+use locklab_scenarios::story::{self, ALL_TIME, StoryLine};
 use locklab_scenarios::suite::Comparison;
 use locklab_scenarios::trace;
 use std::ops::RangeInclusive;
@@ -103,9 +103,6 @@ fn guarantees() -> PossibleValuesParser {
     PossibleValuesParser::new(Guarantee::ALL.into_iter().map(Guarantee::name))
 }
 
-/// The number of bytes of a story that are printed at once.
-const PRINTED: usize = 1 << 16;
-
 /// The titles of the two runs on an HTML page.
 const UNFENCED: &str = "Without fencing";
 const FENCED: &str = "With fencing: the storage rejects stale tokens";
@@ -140,7 +137,8 @@ struct Pair<'a> {
 impl Pair<'_> {
     fn report(&self, found: &Comparison, seeds: Seeds) -> Report {
         let scenarios = std::slice::from_ref(self.scenario);
-        let (registry, calls) = (self.registry, self.calls);
+        let registry = self.registry;
+        let calls = self.calls;
         Report::of(found, &ReportContext { registry, scenarios, seeds, calls })
     }
 }
@@ -180,7 +178,10 @@ impl Run {
         let trace = self.trace.as_deref().map(Output::at).transpose()?;
         let html = self.html.as_deref().map(Output::at).transpose()?;
         let files = Files { trace, html, json };
-        let (registry, lock, scenario, calls) = (&registry, lock.as_ref(), &scenario, &calls);
+        let registry = &registry;
+        let lock = lock.as_ref();
+        let scenario = &scenario;
+        let calls = &calls;
         let pair = Pair { registry, name, lock, scenario, calls, within };
         let exit = match self.seeds {
             None => self.once(&pair, seed, &files, terminal),
@@ -256,7 +257,7 @@ impl Run {
         if is_stopped() {
             note(false, "interrupted; the story and any remaining output files were not written");
         } else {
-            self.tell(&run, &story, pair, terminal);
+            self.print_story(&run, &story, pair, terminal);
         }
         let mut verdicts = once(outcome, &report, (terminal, !self.quiet));
         if named::library::is_library(pair.name) {
@@ -325,7 +326,7 @@ impl Run {
             Some(seed) => {
                 let run = RepeatableRun::new(|record| lock.run(scenario, seed, record));
                 output::print("\n");
-                self.tell(&run, &self.story(&run, pair, false), pair, terminal);
+                self.print_story(&run, &self.story(&run, pair, false), pair, terminal);
                 let replay = calls.replay(&scenario.name, pair.name, seed);
                 output::print(&format!("{replay}\n"));
             }
@@ -367,61 +368,5 @@ impl Run {
             return Vec::new();
         }
         story::excerpt(run, pair.within.clone())
-    }
-
-    /// Prints the short story, or every event with `--everything`.
-    fn tell(
-        &self,
-        run: &dyn RecordedRun,
-        story: &[StoryLine],
-        pair: &Pair<'_>,
-        terminal: &Terminal,
-    ) {
-        if self.quiet {
-            return;
-        }
-        let scenario = pair.scenario;
-        let title = format!("{} in {}, seed {}", pair.name, scenario.name, run.outcome().seed);
-        let mut page = format!("{}\n", terminal.paint(TextStyle::Bold, &title));
-        let storage = storage_line(scenario.fencing, pair.lock.semantics().fenced).to_owned();
-        let peers = if pair.lock.servers() == 0 { NO_SERVERS } else { "" }.to_owned();
-        let (about, source) = (&scenario.about, &scenario.source);
-        for (label, text) in
-            [("Scenario: ", about), ("Based on: ", source), ("Servers: ", &peers), ("", &storage)]
-        {
-            if !text.trim().is_empty() {
-                page += &format!("{}\n", terminal.wrap(&format!("{label}{}", one_line(text)), 0));
-            }
-        }
-        page.push('\n');
-        let mut tell = |line: &StoryLine| {
-            page += &story_line(line, terminal);
-            if page.len() > PRINTED {
-                output::print(&std::mem::take(&mut page));
-            }
-        };
-        if self.everything {
-            let (detail, within) = (StoryDetail::Everything, pair.within.clone());
-            story::tell_each(run, detail, within, &mut |line| tell(&line));
-        } else {
-            story.iter().for_each(tell);
-        }
-        output::print(&(page + "\n"));
-    }
-}
-
-/// Explains how the guarantees about servers apply to a peer-to-peer lock.
-const NO_SERVERS: &str =
-    "none. The clients grant the lock to each other, so they also act as its servers.";
-
-/// Describes the fencing of a run, which depends on both the scenario and the lock.
-fn storage_line(fencing: Fencing, has_tokens: bool) -> &'static str {
-    match fencing {
-        _ if !has_tokens => "Fencing: not possible, because this lock issues no tokens.",
-        Fencing::None => "Fencing: off. The storage ignores tokens.",
-        Fencing::Writes => "Fencing: the storage rejects writes with a stale token.",
-        Fencing::ReadsAndWrites => {
-            "Fencing: the storage rejects reads and writes with a stale token."
-        }
     }
 }

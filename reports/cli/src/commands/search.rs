@@ -204,7 +204,8 @@ impl Search {
             bar.set_message(format!("{} findings{plans}", found.findings.len()));
         };
         let (skip, runs) = self.share();
-        let (first_seed, runs) = (self.first_seed, skip.saturating_add(runs));
+        let first_seed = self.first_seed;
+        let runs = skip.saturating_add(runs);
         let task = SearchTask { registry, first_seed, skip, runs, corpus };
         let search = if self.first { search::search_until_first } else { search::search };
         let found = search(task, &go_on, &mut on_block);
@@ -283,7 +284,8 @@ impl Search {
         stop: &AtomicBool,
     ) -> Result<bool, CliError> {
         let entry = registry.entry(&finding.protocol).map_err(CliError::asked)?;
-        let (scenario, guarantee) = (&finding.scenario, finding.guarantee);
+        let scenario = &finding.scenario;
+        let guarantee = finding.guarantee;
         let source = ChanceSource::Seed(finding.seed);
         let as_found = self.no_shrink || stop.load(Ordering::Relaxed);
         let (scenario, schedule, outcome) = if as_found {

@@ -90,7 +90,9 @@ impl Shrink {
             ];
             format!("{}, {} in the schedule", counts.join(", "), many(decisions, "decision"))
         };
-        let (before, after, runs) = (told(shrunk.before), told(shrunk.after), shrunk.runs);
+        let before = told(shrunk.before);
+        let after = told(shrunk.after);
+        let runs = shrunk.runs;
         output::print(&format!("before  {before}\nafter   {after}\n{runs} runs\n\n{story}"));
         Ok(if stop.load(Ordering::Relaxed) { Exit::Stopped } else { Exit::Fine })
     }

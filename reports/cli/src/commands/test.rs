@@ -165,7 +165,8 @@ impl Test {
             return application::test(self, directory, accepted);
         }
         application::reject_undescribed(&self.adapter)?;
-        let (options, server) = (self.options.to_map(), self.server.as_deref());
+        let options = self.options.to_map();
+        let server = self.server.as_deref();
         let unavailable = VirtualLibrary::check_platform().err();
         unavailable.iter().for_each(|why| output::tell(&format!("warning: {why}")));
         let report = if self.wall_clock || unavailable.is_some() {

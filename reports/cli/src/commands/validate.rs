@@ -162,7 +162,8 @@ impl Validate {
                 }
             };
             for (number, (case, seed)) in (1..).zip(&runs) {
-                let (product, total) = (&pair.product, runs.len());
+                let product = &pair.product;
+                let total = runs.len();
                 note(self.quiet, &format!("{product}: {number} of {total}: {}", case.name));
                 let record = library.run(pair, case, *seed);
                 if runs_are_stopped() {
@@ -179,7 +180,8 @@ fn print_scenario(pairs: &[Pair], name: &str) -> Result<Exit, CliError> {
     let [pair] = pairs else { return Err(CliError::asked("`--print` needs exactly one product")) };
     let case = Case::named(pair, name).ok_or_else(|| {
         let standard: Vec<String> = Case::standard(pair).into_iter().map(|it| it.name).collect();
-        let (name, standard) = (visible(name), standard.join(", "));
+        let name = visible(name);
+        let standard = standard.join(", ");
         CliError::Asked(format!("unknown scenario `{name}`; use random-N or one of {standard}"))
     })?;
     output::print(&case.to_toml(pair));

@@ -173,7 +173,8 @@ pub(crate) fn check_order(first: &str, second: &str) -> Result<(), CliError> {
 /// Fails if a scenario does not apply to a lock.
 pub(crate) fn meets(scenario: &Scenario, lock: &dyn AnyLock) -> Result<(), CliError> {
     let Some(why) = scenario.why_not_for(lock) else { return Ok(()) };
-    let (scenario, protocol) = (&scenario.name, lock.name());
+    let scenario = &scenario.name;
+    let protocol = lock.name();
     Err(CliError::Asked(format!("scenario `{scenario}` does not apply to `{protocol}`: {why}")))
 }
 
@@ -199,7 +200,8 @@ pub(crate) fn those_that_meet(
     let is_for = |scenario: &Scenario, entry: &RegisteredLock| {
         scenario.is_for(entry.build(scenario).as_ref())
     };
-    let (all_locks, all_scenarios) = (registry.entries().len(), scenarios.len());
+    let all_locks = registry.entries().len();
+    let all_scenarios = scenarios.len();
     let meets_any = |entry: &&RegisteredLock| scenarios.iter().any(|one| is_for(one, entry));
     let busy: Vec<&str> =
         registry.entries().iter().filter(meets_any).map(RegisteredLock::name).collect();

@@ -118,7 +118,8 @@ fn script(adapters: &[Adapter], recipes: &[Recipe], system: &System) -> String {
 }
 
 fn package_commands(names: &BTreeSet<&str>, system: &System) -> Vec<String> {
-    let (mut lines, mut packages) = (Vec::new(), Vec::new());
+    let mut lines = Vec::new();
+    let mut packages = Vec::new();
     for &name in names {
         let formula = HOMEBREW_FORMULAS.iter().find(|(known, _)| *known == name);
         match (system.manager, host::package_source(name), formula) {
@@ -137,7 +138,8 @@ fn package_commands(names: &BTreeSet<&str>, system: &System) -> Vec<String> {
     if packages.is_empty() {
         return lines;
     }
-    let (list, sudo) = (packages.join(" "), if system.has_sudo { "sudo " } else { "" });
+    let list = packages.join(" ");
+    let sudo = if system.has_sudo { "sudo " } else { "" };
     lines.push(comment("Locklab starts its own servers, so no system service has to run."));
     lines.push(match system.manager {
         Manager::Apt => format!(

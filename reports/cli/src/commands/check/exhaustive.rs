@@ -44,9 +44,11 @@ type Selection = (Vec<FencingModel>, Vec<Box<dyn ModelCheck>>);
 
 impl Check {
     fn selection(&self) -> Result<Selection, CliError> {
-        let (names, size) = (self.locks(), self.size.size()?);
+        let names = self.locks();
+        let size = self.size.size()?;
         let locks: Vec<String> = names.iter().filter(|name| *name != THEOREM).cloned().collect();
-        let (is_named, is_sized) = (locks.len() < names.len(), size != ModelSize::default());
+        let is_named = locks.len() < names.len();
+        let is_sized = size != ModelSize::default();
         if is_named && is_sized {
             let why = "`theorem` has fixed sizes; check it without `--servers` and `--clients`";
             return Err(CliError::Asked(why.to_owned()));
@@ -64,8 +66,10 @@ impl Check {
         let stop = Arc::new(AtomicBool::new(false));
         on_ctrl_c(&stop)?;
         let is_running = || !stop.load(Ordering::Relaxed);
-        let (total, locks) = (instances.len() + checks.len(), program::locks().descriptions());
-        let (mut report, mut table) = (ModelReport::default(), FencingTable::default());
+        let total = instances.len() + checks.len();
+        let locks = program::locks().descriptions();
+        let mut report = ModelReport::default();
+        let mut table = FencingTable::default();
         let watch = |report: &ModelReport, name| {
             Watch::new(self.quiet, (report.checks.len() + 1, total), name)
         };
@@ -86,7 +90,8 @@ impl Check {
             report.checks.push(checked);
             results.push((subject, found));
         }
-        let (size, missing) = (self.size.size()?, total - report.checks.len());
+        let size = self.size.size()?;
+        let missing = total - report.checks.len();
         let checked =
             locks.iter().filter(|lock| checks.iter().any(|it| it.protocol() == lock.name));
         for lock in checked.take_while(|_| is_running()) {

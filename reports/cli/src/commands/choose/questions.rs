@@ -147,7 +147,8 @@ mod tests {
     use super::*;
 
     fn interview(answers: &str) -> (Result<(Requirements, Vec<String>), CliError>, String) {
-        let (mut needs, mut have) = (Requirements::default(), Vec::new());
+        let mut needs = Requirements::default();
+        let mut have = Vec::new();
         let terminal = &Terminal::plain(160);
         let mut interview = Interview { input: answers.as_bytes(), output: Vec::new(), terminal };
         let result = interview.complete(&mut needs, false, &mut have);

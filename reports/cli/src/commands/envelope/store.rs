@@ -48,7 +48,8 @@ impl ProbeStore {
                     "" => "no overrides".to_owned(),
                     numbers => format!("`{}`", numbers.trim()),
                 };
-                let (was, is) = (asked(&known.numbers), asked(&state.numbers));
+                let was = asked(&known.numbers);
+                let is = asked(&state.numbers);
                 let why = format!("it was created with {was}, but this command uses {is}");
                 return Err(CliError::unfit("an envelope state file", path, &why));
             }

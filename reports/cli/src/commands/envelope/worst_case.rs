@@ -70,22 +70,26 @@ pub(super) fn tighten(
     match limit {
         Ok(Limit { tolerated: Some(tolerated), witness: Some(witness) }) => {
             let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-            let (tolerated, fails_at) = (millis(tolerated), millis(witness.trial.size()));
+            let tolerated = millis(tolerated);
+            let fails_at = millis(witness.trial.size());
             // Sampling brackets its threshold coarsely, so the search's limit can lie between its ends.
             if row.breaks_at.is_none_or(|sampled| tolerated < sampled) {
                 let is_bracketed = hazard == Hazard::Pause && row.breaks_at.is_some();
                 simulated = if is_bracketed { tolerated } else { tolerated.min(sampled) };
             }
             if fails_at <= row.breaks_at.unwrap_or(row.most) {
-                let (calls, scenario) = (ReplayCommands::default(), witness.trial.name());
+                let calls = ReplayCommands::default();
+                let scenario = witness.trial.name();
                 row.replay = Some(calls.replay(&scenario, entry.name(), witness.seed));
-                (row.breaks_at, row.broken_runs) = (Some(fails_at), 0);
+                row.breaks_at = Some(fails_at);
+                row.broken_runs = 0;
             }
             reject_beyond(row, tolerated);
         }
         Ok(_) => {}
         Err(why) => {
-            let (lock, fault) = (entry.name(), &row.over);
+            let lock = entry.name();
+            let fault = &row.over;
             output::tell(&format!(
                 "warning: {lock}: the worst timing of a {fault} was not tested: {why}"
             ));
@@ -96,7 +100,9 @@ pub(super) fn tighten(
     let applies = matches!(hazard, Hazard::Pause | Hazard::Partition);
     let known = applies.then(|| LimitTable::known_limit(entry.name(), hazard, &system)).flatten();
     if let Some((limit, run)) = known.filter(|(limit, _)| *limit < simulated) {
-        let (lock, fault, why) = (entry.name(), &row.over, run.description);
+        let lock = entry.name();
+        let fault = &row.over;
+        let why = run.description;
         note(quiet, &format!("{lock}: the {fault} limit is not simulated: {why}"));
         row.tolerates = Some(limit);
         row.replay.get_or_insert(run.replay);

@@ -10,8 +10,10 @@ use std::path::{Component, Path, PathBuf};
 /// Makes the paths of a baseline that was read from `file` relative to the working directory.
 pub(super) fn resolve(baseline: &mut Baseline, file: &Path) {
     for stored in baseline.scenarios.iter_mut().filter_map(|scenario| scenario.path.as_mut()) {
-        let (beside, here) = (directory(file).join(&stored), Path::new(stored));
-        let (beside_name, here_name) = (visible_path(&beside), visible_path(here));
+        let beside = directory(file).join(&stored);
+        let here = Path::new(stored);
+        let beside_name = visible_path(&beside);
+        let here_name = visible_path(here);
         // Earlier releases stored the path as it was typed, relative to the working directory.
         if here.is_file() && !beside.exists() {
             output::tell(&format!(
@@ -67,7 +69,8 @@ fn directory(file: &Path) -> &Path {
 /// The path from `base` to `file`, with forward slashes; absolute if they share only the root.
 fn relative(file: &Path, base: &Path) -> Option<String> {
     let real = |directory: &Path| Path::new(".").join(directory).canonicalize().ok();
-    let (file, base) = (real(directory(file))?.join(file.file_name()?), real(base)?);
+    let file = real(directory(file))?.join(file.file_name()?);
+    let base = real(base)?;
     let shared: Vec<Component<'_>> = file
         .components()
         .zip(base.components())

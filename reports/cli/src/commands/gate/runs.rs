@@ -54,7 +54,8 @@ impl Runner<'_> {
     pub(super) fn complete(&self, report: &mut Report) -> Result<(), CliError> {
         let simulated = report.measures.iter().filter(|row| !library::is_library(&row.protocol));
         let all = simulated.map(|row| (row.protocol.clone(), row.scenario.clone()));
-        let (all, runs) = (all.collect(), report.seeds.count);
+        let all = all.collect();
+        let runs = report.seeds.count;
         self.extend(report, &all, runs, "for the baseline").map(drop)
     }
 

@@ -29,7 +29,8 @@ impl Gate {
         };
         self.join.reject_for_test()?;
         let required = self.require.for_test()?;
-        let (old, report) = (baseline.map(load).transpose()?, load(input)?);
+        let old = baseline.map(load).transpose()?;
+        let report = load(input)?;
         if let Some(old) = old.as_ref().filter(|old| old.lock != report.lock) {
             return Err(CliError::Asked(format!(
                 "the baseline is of `{}`, but the report is of `{}`\n  help: keep one baseline for \
@@ -45,7 +46,8 @@ impl Gate {
         let junit = self.junit.as_deref().map(Output::at).transpose()?;
         let markdown = self.markdown.as_deref().map(Output::at).transpose()?;
         let gate = TestGate::new(old.as_ref(), &report, required);
-        let (xml, comment) = (test_gate_junit(&gate), test_gate_markdown(&gate));
+        let xml = test_gate_junit(&gate);
+        let comment = test_gate_markdown(&gate);
         for (file, text) in [(junit, &xml), (markdown, &comment), (updated, &input.text)] {
             file.iter().for_each(|file| file.write(|to| to.write_all(text.as_bytes())));
         }

@@ -36,7 +36,8 @@ pub(super) fn sessions(
     let stop = Arc::new(AtomicBool::new(false));
     on_ctrl_c(&stop)?;
     let mut server = RealSessionServer::start(site, product).map_err(CliError::asked)?;
-    let (mut made, mut differences) = (0_u64, Vec::new());
+    let mut made = 0_u64;
+    let mut differences = Vec::new();
     for number in first..first.saturating_add(runs) {
         if stop.load(Ordering::Relaxed) {
             break;
@@ -48,7 +49,8 @@ pub(super) fn sessions(
             note(quiet, &format!("{made} of {runs} runs"));
         }
     }
-    let (product, steps) = (server.product, server.steps);
+    let product = server.product;
+    let steps = server.steps;
     server.end();
     let page = format!("{made} random runs with five sessions: {steps} steps\n");
     Ok(tell(product, page, &differences, stop.load(Ordering::Relaxed)))

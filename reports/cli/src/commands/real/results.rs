@@ -305,7 +305,8 @@ fn rate(cell: &ReportCell) -> String {
 }
 
 fn versions(run: &RealRun) -> String {
-    let (library, version) = (&run.abilities.name, &run.abilities.version);
+    let library = &run.abilities.name;
+    let version = &run.abilities.version;
     format!("{library} {version} on {}", run.versions.join(", "))
 }
 

@@ -32,7 +32,8 @@ impl Run {
         registry: &Registry,
         terminal: &Terminal,
     ) -> Result<Option<(String, u64)>, CliError> {
-        let (row, lock) = (&self.scenario, registry.names()[0]);
+        let row = &self.scenario;
+        let lock = registry.names()[0];
         let Some((question, objective)) =
             Question::named(row).filter(|_| !Path::new(row).is_file())
         else {

@@ -35,7 +35,8 @@ pub(crate) fn serve(port: u16, reply: &str) -> Result<Exit, CliError> {
     let server = Server::http(("127.0.0.1", port)).map_err(CliError::asked)?;
     let state = Arc::new(Mutex::new(State::default()));
     for request in server.incoming_requests() {
-        let (state, reply) = (Arc::clone(&state), reply.clone());
+        let state = Arc::clone(&state);
+        let reply = reply.clone();
         // A client may be paused in the middle of its body.
         std::thread::spawn(move || answer(request, &state, reply));
     }
@@ -52,9 +53,11 @@ fn answer(mut request: Request, state: &Mutex<State>, mut reply: String) {
     }
     let header = |it: &Header| (it.field.to_string().to_lowercase(), json!(it.value.as_str()));
     let headers = Map::from_iter(request.headers().iter().map(header));
-    let (method, path, body) =
-        (request.method().as_str(), request.url(), String::from_utf8_lossy(&body));
-    let (mut state, mut status) = (state.lock().unwrap_or_else(PoisonError::into_inner), 200);
+    let method = request.method().as_str();
+    let path = request.url();
+    let body = String::from_utf8_lossy(&body);
+    let mut state = state.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut status = 200;
     if path == LOG_PATH {
         reply = json!(state.requests).to_string();
     } else if let Some(from) =
@@ -62,7 +65,8 @@ fn answer(mut request: Request, state: &Mutex<State>, mut reply: String) {
     {
         state.failures.push(from);
     } else if state.take_failure() {
-        (status, reply) = (503, r#"{"error":"unavailable"}"#.to_owned());
+        status = 503;
+        reply = r#"{"error":"unavailable"}"#.to_owned();
     } else {
         state
             .requests

@@ -71,7 +71,8 @@ impl Status {
     }
 
     pub(super) fn set(&self, status: String) {
-        let (elapsed, mut next_log) = (self.bar.elapsed(), lock(&self.next_log));
+        let elapsed = self.bar.elapsed();
+        let mut next_log = lock(&self.next_log);
         if !is_watched() && elapsed >= *next_log {
             *next_log = elapsed + LOG_INTERVAL;
             self.tell(&format!("{} s: {status}", elapsed.as_secs()));
@@ -120,7 +121,8 @@ impl<'a, S> Reporter<'a, S> {
     }
 
     fn estimate(&self, Coverage { done, planned }: Coverage) {
-        let (mut state, now) = (lock(&self.state), self.status.bar.elapsed());
+        let mut state = lock(&self.state);
+        let now = self.status.bar.elapsed();
         let (since, before) = *state.first_run.get_or_insert((now, done));
         if done - before >= SAMPLE && !std::mem::replace(&mut state.is_estimated, true) {
             let rest = (now - since).mul_f64((planned - done) as f64 / (done - before) as f64);
@@ -189,9 +191,8 @@ impl<S: Subject> Observer<S::Artifact> for Reporter<'_, S> {
     }
 
     fn save(&self, report: &TestReport, position: usize, artifact: &S::Artifact) -> String {
-        let (finding, Some(subject)) = (&report.findings[position], self.subject) else {
-            return String::new();
-        };
+        let Some(subject) = self.subject else { return String::new() };
+        let finding = &report.findings[position];
         let directories = &mut lock(&self.state).directories;
         if position == directories.len() {
             let first = format!("{}-{}", name(report), finding.id());

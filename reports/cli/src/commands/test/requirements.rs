@@ -27,8 +27,8 @@ impl Unmet {
     /// Prints them, and returns the exit code.
     pub(super) fn print(&self, terminal: &Terminal) -> Exit {
         let unmet = self.0.regressions();
-        let (title, list) =
-            (heading(terminal, "Unmet requirements"), baseline_changes(unmet, terminal));
+        let title = heading(terminal, "Unmet requirements");
+        let list = baseline_changes(unmet, terminal);
         output::print(&format!("\n{title}{}\n", list.trim_end()));
         match unmet.iter().any(|change| change.why == ChangeReason::Breaks) {
             true => Exit::Broken,

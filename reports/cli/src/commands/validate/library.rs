@@ -22,7 +22,8 @@ impl Library {
     /// Without `has_backoff`, TCP retransmits as soon as a fault ends.
     pub(super) fn open(pair: &Pair, has_backoff: bool) -> Result<Self, Box<dyn Error>> {
         VirtualLibrary::check_platform()?;
-        let (mut adapter, recipe) = (real::adapter(&pair.adapter)?, real::recipe(&pair.server)?);
+        let mut adapter = real::adapter(&pair.adapter)?;
+        let recipe = real::recipe(&pair.server)?;
         adapter.about.options.extend(pair.options.clone());
         let servers = recipe.processes.iter().filter(|it| it.serves).map(|it| it.count).sum();
         let site = Site::new(&std::env::current_exe()?)?;

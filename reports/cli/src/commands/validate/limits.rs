@@ -37,7 +37,8 @@ pub(super) fn measure(
     let (skipped, step) = shard.map_or((0, 1), |shard| (shard.number - 1, shard.of));
     let mut exit = Exit::Fine;
     for pair in pairs.iter().skip(skipped as usize).step_by(step as usize).flat_map(setups) {
-        let (pair, product) = (&pair, &pair.product);
+        let pair = &pair;
+        let product = &pair.product;
         let key = (product.clone(), arguments(pair));
         if all.get(&key).is_none_or(|known| u128::from(known.lease_ms) != pair.lease.as_millis()) {
             let progress = |step: &str| note(quiet, &format!("{product}: {}", visible(step)));

@@ -32,7 +32,8 @@ impl Store {
             let help = "give `--dir` the directory of an earlier `locklab validate`";
             CliError::File(format!("cannot read `{}`: {error}\n  help: {help}", visible_path(path)))
         })?;
-        let (records, done) = (Vec::new(), BTreeSet::new());
+        let records = Vec::new();
+        let done = BTreeSet::new();
         let mut store = Self { directory: path.to_owned(), shard, records, done };
         for file in files.iter().filter(|file| file.extension().is_some_and(|it| it == "jsonl")) {
             for (number, line) in (1..).zip(read_text(file)?.lines()) {

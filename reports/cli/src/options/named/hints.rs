@@ -27,7 +27,8 @@ pub(super) fn not_a_lock(name: &str, error: impl Display) -> CliError {
 
 /// Explains why `name` is not a scenario.
 pub(super) fn not_a_scenario(name: &str) -> CliError {
-    let (program, file) = (program::name(), format!("{name}.toml"));
+    let program = program::name();
+    let file = format!("{name}.toml");
     let problem = if Path::new(&file).is_file() {
         format!("did you mean the file `{file}`?")
     } else if name.contains(',') {

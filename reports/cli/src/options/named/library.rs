@@ -236,8 +236,8 @@ impl LibraryOptions {
         &self,
         artifact: &locklab_scenarios::real::library_test::TestArtifact,
     ) -> Result<locklab_scenarios::real::VirtualLibrary, CliError> {
-        let (mut options, cases) =
-            (artifact.options.clone(), Use::Cases(Some(artifact.test_lease())));
+        let mut options = artifact.options.clone();
+        let cases = Use::Cases(Some(artifact.test_lease()));
         options.extend(self.options());
         match self.adapter.as_slice() {
             [adapter] => open_library(adapter, self.server.as_deref(), options, cases),
@@ -252,8 +252,8 @@ impl LibraryOptions {
         directory: &Path,
         artifact: &locklab_scenarios::real::library_test::TestArtifact,
     ) -> Result<locklab_scenarios::real::VirtualLibrary, CliError> {
-        let (mut options, cases) =
-            (artifact.options.clone(), Use::Cases(Some(artifact.test_lease())));
+        let mut options = artifact.options.clone();
+        let cases = Use::Cases(Some(artifact.test_lease()));
         options.extend(self.options());
         let recorded = Programs::load(directory).map_err(CliError::asked)?;
         let library = match (self.adapter.as_slice(), &recorded) {

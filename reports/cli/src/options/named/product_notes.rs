@@ -31,7 +31,8 @@ fn lease_note(
     }
     let common = lock.default_lease()?;
     let own = product.default_lease().filter(|own| *own != common)?;
-    let (common, own) = (span(common), span(own));
+    let common = span(common);
+    let own = span(own);
     let value = own.replace(' ', "");
     let used = match is_one_scenario {
         true => format!("This scenario sets the lock's TTL or failure timeout to {common}"),

@@ -146,7 +146,8 @@ pub(super) fn locate(programs: &Programs, directory: &Path) -> Result<(String, S
             ))
         })
     };
-    let (adapter, server) = (find(&programs.adapter)?, find(&programs.server)?);
+    let adapter = find(&programs.adapter)?;
+    let server = find(&programs.server)?;
     check_trusted(&adapter, &server)?;
     if !is_shipped(&adapter, &server) {
         output::tell(&format!("running the adapter `{}`", visible(&adapter)));
