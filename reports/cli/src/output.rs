@@ -1,4 +1,4 @@
-//! Output handling.
+//! Standard output, standard error, and the files that commands write.
 //!
 //! Results are expensive to compute, so a failure to write one output does not prevent the others.
 //! The error is printed immediately and reflected in the final exit code ([`exit`]).
@@ -6,16 +6,21 @@
 mod claims;
 mod file;
 mod folder;
+mod format;
+pub(crate) mod report_files;
+mod text;
 mod unfinished;
 
-pub(super) use claims::reads;
-pub(super) use file::Output;
-pub(super) use folder::{folder_at, write_folder};
-pub(super) use unfinished::end_in_the_middle;
+pub(crate) use claims::reads;
+pub(crate) use file::{Output, is_pipe};
+pub(crate) use folder::{folder_at, write_folder};
+pub(crate) use format::Format;
+pub(crate) use text::{baseline_changes, heading, story_line};
+pub(crate) use unfinished::exit_interrupted;
 
-use super::error::CliError;
+use crate::error::CliError;
 use locklab_formats::exit::Exit;
-use locklab_formats::terminal::Terminal;
+use locklab_formats::terminal::{Terminal, is_watched};
 use locklab_formats::visible::visible_page;
 #[cfg(unix)]
 use locklab_scenarios::real::secrets::mask;
@@ -23,20 +28,17 @@ use std::io::{self, ErrorKind, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-/// True as soon as nobody reads what is printed.
+/// True once the reader has closed an output pipe.
 static UNREAD: AtomicBool = AtomicBool::new(false);
 
 /// The errors of outputs that could not be written.
 static LOST: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
-/// Prints results. What no renderer has made visible and a terminal would obey is shown here.
+/// Prints results, with secrets masked and control characters escaped.
 ///
-/// If nobody reads them any more (`| head`), the rest is left out, and the command ends with 141 if it has
-/// nothing worse to say: that is how a shell reports a program that ended by SIGPIPE, as the usual
-/// tools do. It does not end at once, as they do, because there may be files to write. An output
-/// that was closed before the program began (`>&-`) cannot be told from `/dev/null`, which Rust's
-/// runtime puts in its place.
-pub(super) fn print(text: &str) {
+/// If the pipe is closed, as by `| head`, the command continues because it may have files to write.
+/// Unless it fails, it then exits with 141, as after SIGPIPE.
+pub(crate) fn print(text: &str) {
     let mut out = io::stdout();
     #[cfg(unix)]
     let text = &*mask(text);
@@ -50,11 +52,10 @@ pub(super) fn print(text: &str) {
     }
 }
 
-/// Tells people something on standard error. That nobody hears it is no reason to end.
+/// Prints a message on standard error, and ignores a failure to do so.
 ///
-/// Only its first line begins at the edge, so that no text from a file can pass for a message of
-/// its own.
-pub(super) fn tell(text: &str) {
+/// Further lines are indented, so that text from a file cannot pass for a separate message.
+pub(crate) fn tell(text: &str) {
     #[cfg(unix)]
     let text = &*mask(text);
     let text = visible_page(text, false);
@@ -66,8 +67,25 @@ pub(super) fn tell(text: &str) {
     let _ = io::stderr().write_all(told.as_bytes());
 }
 
-/// Tells that something cannot be written, once, and keeps it in mind for the [`exit`].
-pub(super) fn lost(error: &CliError) {
+/// Prints a note on standard error, unless `quiet`.
+pub(crate) fn note(quiet: bool, text: &str) {
+    if !quiet {
+        tell(text);
+    }
+}
+
+/// Prints the error that ends a command. It is wrapped only on a terminal, so that logs stay searchable.
+pub(crate) fn print_error(error: &CliError) {
+    let mut message = error.to_string();
+    if is_watched() {
+        let terminal = Terminal::of_stdout();
+        message = Vec::from_iter(message.lines().map(|line| terminal.wrap(line, 2))).join("\n");
+    }
+    tell(&message);
+}
+
+/// Reports a failed write once, and records it for [`exit`].
+pub(crate) fn lost(error: &CliError) {
     let error = error.to_string();
     let mut lost = LOST.lock().unwrap_or_else(PoisonError::into_inner);
     if !lost.contains(&error) {
@@ -78,14 +96,14 @@ pub(super) fn lost(error: &CliError) {
 
 /// Removes a directory that a later output has replaced, unless that may not have been written.
 #[cfg(unix)]
-pub(super) fn remove_superseded(directory: &std::path::Path) {
+pub(crate) fn remove_superseded(directory: &std::path::Path) {
     if LOST.lock().unwrap_or_else(PoisonError::into_inner).is_empty() {
         let _only_redundant = std::fs::remove_dir_all(directory);
     }
 }
 
-/// The exit of a command that would end with this one, after what became of its outputs.
-pub(super) fn exit(exit: Exit) -> Exit {
+/// Adjusts a command's exit code for failed writes and closed pipes.
+pub(crate) fn exit(exit: Exit) -> Exit {
     let is_whole = LOST.lock().unwrap_or_else(PoisonError::into_inner).is_empty();
     match (is_whole, UNREAD.load(Ordering::Relaxed)) {
         (false, _) => Exit::BadInput,

@@ -66,7 +66,10 @@ impl Log {
 
 impl Driver<'_> {
     pub(super) fn worker_output(&mut self, id: ProcessId, bytes: &[u8]) -> Result<(), RealError> {
-        let Some((index, position)) = self.find(id) else { return Ok(()) };
+        let Some((index, position)) = self.find(id) else {
+            self.health_check_output(id, bytes);
+            return Ok(());
+        };
         let worker = &mut self.history.workers[index];
         worker.log.push(bytes);
         if worker.log.is_endless() {

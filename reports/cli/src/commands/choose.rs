@@ -1,0 +1,204 @@
+//! `locklab choose`: recommends a lock for the user's requirements.
+
+mod products;
+mod questions;
+
+use crate::error::CliError;
+use crate::options::deployment::DeploymentOptions;
+use crate::options::overrides::SystemOptions;
+use crate::output::{self, Output, note};
+use crate::stop::end_on_ctrl_c;
+use clap::builder::BoolishValueParser;
+use clap::{Args, ValueEnum, value_parser};
+use locklab_formats::advice::{Choice, Needs, Requirements, Safety, WorkloadKind, dangers};
+use locklab_formats::deployment::describe;
+use locklab_formats::exit::Exit;
+use locklab_formats::terminal::{Terminal, is_watched, many};
+use locklab_formats::{html, tables};
+use locklab_protocols::profiles::TIMEOUTS;
+use locklab_scenarios::deployment::{Deployment, Usage};
+use locklab_scenarios::limits::{Trial, known};
+use locklab_scenarios::registry::Registry;
+use locklab_scenarios::scenario::{OwnNumbers, Scenario};
+use locklab_scenarios::sim::text::parse_duration;
+use questions::Interview;
+use std::io::{self, IsTerminal};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// Recommends a lock, by searching each candidate for its limits at the worst timing.
+#[derive(Args, Debug)]
+pub(crate) struct Choose {
+    /// Impact of two clients holding the lock at once. If omitted, `choose` prompts for its inputs
+    /// in a terminal, and otherwise defaults to `damage`
+    #[arg(long = "impact", alias = "harm", value_enum, value_name = "IMPACT")]
+    harm: Option<Harm>,
+    /// What the lock guards. This sets the default of --hold
+    #[arg(long, value_enum, value_name = "KIND")]
+    workload: Option<Workload>,
+    /// Assume that your storage rejects reads and writes with a stale fencing token
+    #[arg(long)]
+    fence: bool,
+    /// Assume that your data is in the same database as the lock, and is written in the locking
+    /// transaction
+    #[arg(long)]
+    same_database: bool,
+    /// Whether a replica takes over from a failed Redis or database server; `--replicas` alone means
+    /// `yes` [default: consider both cases]
+    #[arg(long, value_name = "yes|no", value_parser = BoolishValueParser::new(), hide_possible_values = true, num_args = 0..=1, default_missing_value = "yes")]
+    replicas: Option<bool>,
+    /// Longest process pause, such as a garbage collection or a VM migration [default: 15s]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    pause: Option<Duration>,
+    /// Products that you already run, such as `redis` or `postgres`, separated by commas [default:
+    /// consider all products]
+    #[arg(long, value_name = "PRODUCT", value_delimiter = ',')]
+    have: Vec<String>,
+    /// Number of seeds for each combination of lock, fault and injection time
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = value_parser!(u64).range(1..=100_000))]
+    seeds: u64,
+    /// Write scenario files for `run` and `compare` to this directory: one for each kind of fault,
+    /// and one for each counterexample
+    #[arg(long, value_name = "DIR")]
+    scenarios: Option<PathBuf>,
+    /// Write the recommendation as JSON to FILE, or to standard output if FILE is omitted
+    #[arg(long, value_name = "FILE", num_args = 0..=1)]
+    json: Option<Option<PathBuf>>,
+    /// Write the recommendation to FILE as HTML
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+    /// Lease duration, for locks that use leases [default: each product's own]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    lease: Option<Duration>,
+    /// Show every candidate, with its limits, caveats and replay commands
+    #[arg(long)]
+    details: bool,
+    /// Do not print progress
+    #[arg(long, short)]
+    quiet: bool,
+    #[command(flatten)]
+    deployment: DeploymentOptions,
+    #[command(flatten)]
+    numbers: SystemOptions,
+}
+
+/// What two concurrent holders would cause.
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
+enum Harm {
+    /// Only duplicate work, such as a cache that is rebuilt twice
+    Waste,
+    /// Lost or wrong data, such as a balance, an order or a file
+    Damage,
+}
+
+/// What the lock guards.
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
+enum Workload {
+    /// Short critical sections, such as payments (1 s)
+    Short,
+    /// A long job, such as a migration (1 h)
+    Long,
+    /// A job that is due on several instances at once (1 min)
+    Scheduled,
+    /// A leader that holds the lock for as long as it runs (30 days)
+    Leader,
+}
+
+impl From<Workload> for WorkloadKind {
+    fn from(workload: Workload) -> Self {
+        match workload {
+            Workload::Short => Self::Short,
+            Workload::Long => Self::Long,
+            Workload::Scheduled => Self::Scheduled,
+            Workload::Leader => Self::Leader,
+        }
+    }
+}
+
+impl Choose {
+    pub(super) fn run(mut self, terminal: &Terminal) -> Result<Exit, CliError> {
+        end_on_ctrl_c()?;
+        let json = self.json.iter().flatten().next().map(|path| Output::at(path)).transpose()?;
+        let html = self.html.as_deref().map(Output::at).transpose()?;
+        let mut needs = self.requirements();
+        if self.harm.is_none() && io::stdin().is_terminal() && io::stdout().is_terminal() {
+            let mut interview =
+                Interview { input: io::stdin().lock(), output: io::stderr(), terminal };
+            interview.complete(&mut needs, self.pause.is_some(), &mut self.have)?;
+        }
+        let locks = products::candidates(&self.have, &needs)?;
+        let registry = Registry::empty().with_entries(locks.into_iter().cloned().collect());
+        let registry = self.deployment.deploy(registry, needs.system.clone(), Usage::Limits)?;
+        let deployment = registry.deployment();
+        needs.system.hold = deployment.job();
+        let locks = Vec::from_iter(&*registry.entries().to_vec().leak());
+        let progress = format!("searching {} for the worst timing", many(locks.len(), "lock"));
+        note(self.quiet || !is_watched(), &progress);
+
+        let mut choice = Choice::of(&needs, &locks, 1..self.seeds + 1);
+        if deployment.has_environment() {
+            choice.requirements += &format!(" With {}.", describe(deployment));
+        }
+        if let Some(directory) = &self.scenarios {
+            write_scenarios(directory, &needs, deployment, &choice)?;
+        }
+        if let Some(json) = json {
+            json.write(|file| file.write_all(choice.to_json().as_bytes()));
+        }
+        if let Some(html) = html {
+            html.write(|file| file.write_all(html::recommendation(&choice).as_bytes()));
+        }
+        output::print(&match self.json {
+            Some(None) => choice.to_json(),
+            _ if self.details => tables::choice(&choice, terminal),
+            _ => tables::short_choice(&choice, terminal),
+        });
+        let mut answers = choice.candidates.iter().map(|candidate| &candidate.safety);
+        let is_untested = answers.all(|safety| matches!(safety, Safety::NotTested { .. }));
+        Ok(if is_untested && choice.recommended.is_empty() { Exit::Undecided } else { Exit::Fine })
+    }
+
+    fn requirements(&self) -> Requirements {
+        Requirements {
+            correctness: self.harm != Some(Harm::Waste),
+            workload: self.workload.map(Into::into),
+            pause: self.pause.unwrap_or(Requirements::default().pause),
+            replicas: self.replicas,
+            same_database: self.same_database,
+            checks_tokens: self.fence,
+            system: self.numbers.with_lease(self.lease),
+        }
+    }
+}
+
+fn write_scenarios(
+    directory: &Path,
+    needs: &Requirements,
+    deployment: &Deployment,
+    choice: &Choice,
+) -> Result<(), CliError> {
+    std::fs::create_dir_all(directory).map_err(|error| {
+        CliError::Asked(format!("cannot write to `{}`: {error}", directory.display()))
+    })?;
+    let write = |name: &str, scenario: &Scenario| {
+        let file = Output::at(&directory.join(format!("{name}.toml")))?;
+        file.write(|file| file.write_all(scenario.to_toml().as_bytes()));
+        Ok::<(), CliError>(())
+    };
+    let Requirements { correctness, checks_tokens, pause, .. } = *needs;
+    for danger in dangers(Needs { nothing_lost: correctness, fence: checks_tokens, pause }) {
+        let mut scenario = deployment.apply_with(danger.scenario, OwnNumbers::put_into_worst_case);
+        scenario.lock.set_of("where-possible", TIMEOUTS, "product");
+        write(&scenario.name, &scenario)?;
+    }
+    for limits in choice.candidates.iter().map(|candidate| &candidate.limits) {
+        for (fault, run) in limits.counterexamples() {
+            let trial = Trial::find(&run.scenario).map(|trial| trial.scenario_in(deployment));
+            // A violation that follows from a product's design has no run.
+            if let Some(scenario) = trial.or_else(|| known::scenario(&run.scenario)) {
+                write(&format!("{}-{}", limits.lock, fault.replace(' ', "-")), &scenario)?;
+            }
+        }
+    }
+    Ok(())
+}

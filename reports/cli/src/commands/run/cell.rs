@@ -1,0 +1,104 @@
+//! `locklab run ROW LOCK`: the run behind a cell in the table of `compare`.
+
+use super::Run;
+use crate::error::CliError;
+use crate::output::{self, note};
+use crate::runs::questions;
+use locklab_formats::outcomes::Example;
+use locklab_formats::terminal::Terminal;
+use locklab_scenarios::deployment::Usage;
+use locklab_scenarios::limits::Trial;
+use locklab_scenarios::questions::{Case, Objective, Question, Setup, Stall, Subject, Worst};
+use locklab_scenarios::registry::{RegisteredLock, Registry};
+use locklab_scenarios::scenario::Scenario;
+use locklab_scenarios::story::span;
+use std::path::Path;
+use std::time::Duration;
+
+impl Run {
+    /// Returns what its scenario takes from a deployment.
+    pub(super) fn usage(&self) -> Usage {
+        match &*self.scenario {
+            name if Question::named(name).is_some() || Case::named(name).is_some() => Usage::Table,
+            name if Trial::find(name).is_some() => Usage::Limits,
+            _ => Usage::Scenarios,
+        }
+    }
+
+    /// Returns the scenario and the seed to run. For a cell that rests on a known counterexample,
+    /// it prints that instead, and returns `None`.
+    pub(super) fn select_run(
+        &self,
+        registry: &Registry,
+        terminal: &Terminal,
+    ) -> Result<Option<(String, u64)>, CliError> {
+        let row = &self.scenario;
+        let lock = registry.names()[0];
+        let Some((question, objective)) =
+            Question::named(row).filter(|_| !Path::new(row).is_file())
+        else {
+            return Ok(Some((row.clone(), self.seed)));
+        };
+        if self.seed != 1 || self.seeds.is_some() {
+            return Err(CliError::Asked(format!(
+                "`{row}` is a row of `compare`, and selects its own seed\n  help: omit the seeds \
+                 to see the name of its scenario, and then run that"
+            )));
+        }
+        note(self.quiet, &format!("looking for the worst run in which {}", question.clause()));
+        let answer = questions::answer(question, registry, self.quiet)?;
+        let safety = if objective == Objective::Fenced { answer.fenced } else { answer.unfenced };
+        let example = match objective {
+            Objective::Stall => answer.stall.map(|stall| {
+                note(self.quiet, &describe(&stall, &registry.entries()[0]));
+                Example::Run(stall.run)
+            }),
+            Objective::Unfenced | Objective::Fenced => safety.example(),
+        };
+        match example {
+            Some(Example::Run(run)) => {
+                let origin = Case::named(&run.scenario).map(|case| case.question());
+                if let Some(included) = origin.filter(|origin| *origin != question) {
+                    note(
+                        self.quiet,
+                        &format!(
+                            "the worst run is one of `{}`, which this row includes",
+                            included.name()
+                        ),
+                    );
+                }
+                Ok(Some((run.scenario, run.seed)))
+            }
+            Some(Example::Known(run)) => {
+                let text = format!(
+                    "The search of this row did not find this result for {lock}, but {}:",
+                    run.description
+                );
+                output::print(&format!("{}\n  {}\n", terminal.wrap(&text, 0), run.replay));
+                Ok(None)
+            }
+            None => Err(CliError::Asked(format!(
+                "`{lock}` has no run for `{row}`, because its cell is \"{}\"; name another row",
+                safety.words()
+            ))),
+        }
+    }
+}
+
+fn describe(stall: &Worst<Stall>, lock: &RegisteredLock) -> String {
+    match stall.result {
+        Stall::Millis(millis) => format!(
+            "the longest wait is {} longer than without faults; `--everything` shows every wait",
+            span(Duration::from_millis(millis))
+        ),
+        Stall::Endless => {
+            let setup = Setup::of(lock, Scenario::default());
+            let pending = Subject::new(lock, &setup).pending_requests(&stall.run);
+            let clients = pending.iter().map(|(client, since)| format!("{client} since {since}"));
+            format!(
+                "still waiting at the end of this run: {}; `--everything --from TIME` shows their messages",
+                Vec::from_iter(clients).join(", ")
+            )
+        }
+    }
+}

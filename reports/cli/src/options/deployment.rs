@@ -1,0 +1,97 @@
+//! `--system` and the regions, which with the scenario overrides describe the user's deployment.
+
+mod scenarios;
+
+pub(crate) use scenarios::{apply, put_into, put_into_built_in};
+
+use crate::error::CliError;
+use crate::options::named::{self, library};
+use crate::options::overrides::{HEADING, fits_locks};
+use crate::output;
+use clap::Args;
+use clap::builder::NonEmptyStringValueParser;
+use locklab_formats::deployment::options;
+use locklab_scenarios::deployment::{Deployment, Placement, SystemFile, Usage};
+use locklab_scenarios::registry::{RegisteredLock, Registry};
+use locklab_scenarios::scenario::{OwnNumbers, Scenario};
+use std::path::Path;
+use std::sync::Arc;
+
+/// Describes a deployment.
+#[derive(Args, Clone, Debug)]
+#[command(next_help_heading = HEADING)]
+pub(crate) struct DeploymentOptions {
+    /// Your deployment, as a scenario file without faults: workload, network, regions, disks and
+    /// lock settings. The other options of this group edit it
+    #[arg(long, value_name = "FILE")]
+    pub(crate) system: Option<String>,
+    /// Regions of the servers, assigned round-robin: `zone-1` to `zone-3`, or `america`, `europe`
+    /// and `asia`. With --rtt, regions can have any names, and that is the time between them
+    #[arg(long, value_name = "PLACES", value_delimiter = ',', value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) servers_in: Vec<String>,
+    /// Regions of the clients, assigned round-robin; `load` measures each one separately. Nodes
+    /// that you do not place are in `zone-1` or `america`, or with --rtt in the first region
+    #[arg(long, value_name = "PLACES", value_delimiter = ',', value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) clients_in: Vec<String>,
+}
+
+impl DeploymentOptions {
+    pub(crate) fn is_given(&self) -> bool {
+        self.system.is_some() || !self.servers_in.is_empty() || !self.clients_in.is_empty()
+    }
+
+    /// Applies the deployment to these locks, and warns about settings that they or the command
+    /// ignore.
+    pub(crate) fn deploy(
+        &self,
+        registry: Registry,
+        numbers: OwnNumbers,
+        usage: Usage,
+    ) -> Result<Registry, CliError> {
+        if self.is_given() && usage == Usage::Limits && library::any_in(&registry) {
+            return Err(CliError::asked(
+                "the limits of a real library cannot use `--system` or regions\n  \
+                 help: pass `--hold` and `--rtt`, or name its product instead of `--adapter`",
+            ));
+        }
+        let file = self.system.as_deref().map(|path| read(path, &registry, usage)).transpose()?;
+        fits_locks(&numbers, &registry)?;
+        let placement =
+            Placement { servers: self.servers_in.clone(), clients: self.clients_in.clone() };
+        let deployment = Deployment::new(file, numbers, placement).map_err(CliError::Asked)?;
+        let registry = registry.deployed(&deployment);
+        // A search for limits reports a lock that rejects the numbers as not tested.
+        if self.is_given() || usage == Usage::Table {
+            registry.entries().iter().try_for_each(check)?;
+        }
+        Ok(registry)
+    }
+}
+
+fn read(path: &str, registry: &Registry, usage: Usage) -> Result<Arc<SystemFile>, CliError> {
+    output::reads(Path::new(path))?;
+    let file = SystemFile::load(path, &named::readers(registry))?;
+    for warning in file.warnings(usage) {
+        output::tell(&format!("warning: {warning}"));
+    }
+    named::warn_of_lacked_settings((Path::new(path), file.scenario()), registry.entries());
+    Ok(Arc::new(file))
+}
+
+/// Checks that a lock can run in its deployment.
+pub(crate) fn check(lock: &RegisteredLock) -> Result<(), CliError> {
+    let deployment = lock.deployment();
+    if deployment.is_empty() {
+        return Ok(());
+    }
+    let scenario = deployment.surround(deployment.numbers().put_into(Scenario::default()));
+    let scenario = Scenario { faults: Vec::new(), ..scenario };
+    match lock.settings(&scenario).err().or_else(|| scenario.why_not_for(&*lock.build(&scenario))) {
+        None => Ok(()),
+        Some(why) => Err(CliError::Asked(format!(
+            "`{}` cannot run with `{}`: {why}",
+            lock.argument(),
+            options(deployment).trim()
+        ))),
+    }
+}

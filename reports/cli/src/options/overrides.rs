@@ -1,0 +1,187 @@
+//! Options that override the timing values of scenarios.
+
+use crate::error::CliError;
+use crate::options::named;
+use crate::output;
+use clap::Args;
+use locklab_protocols::text::percent::Percent;
+use locklab_scenarios::deployment::Deployment;
+use locklab_scenarios::envelope::ScalableFault;
+use locklab_scenarios::registry::{RegisteredLock, Registry};
+use locklab_scenarios::scenario::{OwnNumbers, Scenario};
+use locklab_scenarios::sim::text::parse_duration;
+use std::time::Duration;
+
+pub(crate) use locklab_formats::deployment::number_options as options;
+
+pub(crate) const HEADING: &str = "Scenario overrides";
+
+/// Overrides for the workload, network and clocks.
+#[derive(Args, Clone, Debug)]
+#[command(next_help_heading = HEADING)]
+pub(crate) struct SystemOptions {
+    /// How long a client holds the lock
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    hold: Option<Duration>,
+    /// Network round-trip time
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    rtt: Option<Duration>,
+    /// Clock drift: server clocks run PERCENT faster than real time, and client clocks PERCENT slower
+    #[arg(long, value_name = "PERCENT", value_parser = clock_rate)]
+    clock_rate: Option<Percent>,
+}
+
+/// Overrides for the system, the lease and the pause duration.
+#[derive(Args, Clone, Debug)]
+#[command(next_help_heading = HEADING)]
+pub(crate) struct OwnNumberOptions {
+    /// Lease duration, for locks that use leases
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    lease: Option<Duration>,
+    #[command(flatten)]
+    system: SystemOptions,
+    /// Duration of each pause fault
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    pause: Option<Duration>,
+}
+
+pub(crate) fn clock_rate(text: &str) -> Result<Percent, String> {
+    let rate: Percent = text.parse()?;
+    if rate.ppm() == 0 || rate >= Percent::ALL {
+        return Err("clock drift must be greater than 0% and less than 100%".to_owned());
+    }
+    Ok(rate)
+}
+
+impl SystemOptions {
+    /// Returns the overrides, with this lease.
+    pub(crate) fn with_lease(&self, lease: Option<Duration>) -> OwnNumbers {
+        let Self { hold, rtt, clock_rate } = *self;
+        let clock_rate = clock_rate.map(Percent::to_field);
+        OwnNumbers { lease, hold, round_trip: rtt, pause: None, clock_rate }
+    }
+}
+
+impl OwnNumberOptions {
+    /// Returns the overrides.
+    pub(crate) fn numbers(&self) -> OwnNumbers {
+        OwnNumbers { pause: self.pause, ..self.system.with_lease(self.lease) }
+    }
+
+    /// Returns the overrides without the pause, which is the size of a fault.
+    pub(crate) fn conditions(&self) -> OwnNumbers {
+        self.system.with_lease(self.lease)
+    }
+}
+
+/// Fails if `--lease` applies to none of these locks, and warns if it applies only to some.
+pub(crate) fn fits_locks(numbers: &OwnNumbers, registry: &Registry) -> Result<(), CliError> {
+    let lacking = registry.entries().iter().filter(|lock| !lock.has_lease());
+    let lacking: Vec<&str> = lacking.map(RegisteredLock::name).collect();
+    if numbers.lease.is_none() || lacking.is_empty() {
+        return Ok(());
+    }
+    if lacking.len() == registry.entries().len() {
+        return Err(no_lease());
+    }
+    output::tell(&format!("warning: the lease has no effect on `{}`", lacking.join("`, `")));
+    Ok(())
+}
+
+/// Fails if these locks do not accept this lease.
+pub(crate) fn fits_lease(lease: Duration, registry: &Registry) -> Result<(), CliError> {
+    let numbers = OwnNumbers { lease: Some(lease), ..OwnNumbers::default() };
+    fits_locks(&numbers, registry)?;
+    let scenario = numbers.put_into(Scenario::default());
+    named::checked_leniently(&scenario, registry)
+        .map(drop)
+        .map_err(|wrong| unfit(&numbers.into(), &wrong))
+}
+
+/// Fails if an override affects none of the measured faults, or if a lock rejects it.
+pub(crate) fn fits_envelopes(
+    numbers: &OwnNumbers,
+    overs: &[ScalableFault],
+    registry: &Registry,
+) -> Result<(), CliError> {
+    fits_locks(numbers, registry)?;
+    if numbers.pause.is_some() && !overs.contains(&ScalableFault::Pause) {
+        let message = "`--pause` sets the duration of pause faults, but none is being measured; add `--over \
+             pause`";
+        return Err(CliError::Asked(message.to_owned()));
+    }
+    for over in overs.iter().filter(|_| !numbers.is_empty()) {
+        let scenario = over.scenario(over.most_with(numbers.lease));
+        let scenario = conditions(numbers, *over).put_into_worst_case(scenario);
+        named::checked(scenario, registry)
+            .map_err(|wrong| unfit(&numbers.clone().into(), &wrong))?;
+    }
+    Ok(())
+}
+
+/// Attributes an error in a scenario to the options that changed it, because no file contains it.
+pub(crate) fn unfit(deployment: &Deployment, error: &CliError) -> CliError {
+    let why = match error {
+        CliError::Scenario(error) => error.message().to_owned(),
+        other => other.to_string(),
+    };
+    CliError::Asked(format!(
+        "with `{}`: {why}",
+        locklab_formats::deployment::options(deployment).trim()
+    ))
+}
+
+pub(crate) fn no_lease() -> CliError {
+    CliError::Asked(
+        "`--lease` has no effect: the selected locks do not use a lease in the selected scenarios"
+            .to_owned(),
+    )
+}
+
+/// Returns the overrides, except the one that is being varied.
+pub(crate) fn conditions(numbers: &OwnNumbers, over: ScalableFault) -> OwnNumbers {
+    let clock_rate = match over {
+        // Each clock has one rate.
+        ScalableFault::ClockRate
+        | ScalableFault::ClientClockRate
+        | ScalableFault::CutOffClockRate => None,
+        ScalableFault::Pause
+        | ScalableFault::ClockJump
+        | ScalableFault::ClientClockJump
+        | ScalableFault::Delay
+        | ScalableFault::Loss
+        | ScalableFault::Partition
+        | ScalableFault::Load
+        | ScalableFault::Distance => numbers.clock_rate,
+    };
+    let round_trip = numbers.round_trip.filter(|_| over != ScalableFault::Distance);
+    OwnNumbers { pause: None, clock_rate, round_trip, ..numbers.clone() }
+}
+
+/// Returns the size that the overrides give a fault.
+pub(crate) fn yours(numbers: &OwnNumbers, over: ScalableFault) -> Option<u64> {
+    let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+    match over {
+        ScalableFault::Pause => numbers.pause.map(millis),
+        ScalableFault::Distance => numbers.round_trip.map(millis),
+        ScalableFault::ClockRate
+        | ScalableFault::ClientClockRate
+        | ScalableFault::CutOffClockRate => {
+            numbers.clock_rate.map(|rate| Percent::from_field(rate).ceil().into())
+        }
+        ScalableFault::ClockJump
+        | ScalableFault::ClientClockJump
+        | ScalableFault::Delay
+        | ScalableFault::Loss
+        | ScalableFault::Partition
+        | ScalableFault::Load => None,
+    }
+}
+
+#[cfg(unix)]
+impl OwnNumberOptions {
+    pub(crate) fn is_given(&self) -> bool {
+        let SystemOptions { hold, rtt, clock_rate } = self.system;
+        self.lease.or(self.pause).or(hold).or(rtt).is_some() || clock_rate.is_some()
+    }
+}
