@@ -7,6 +7,7 @@ mod isolation;
 mod planning;
 mod races;
 mod rare_work;
+mod rejections;
 mod servers;
 #[path = "../thorough/applications/shop.rs"]
 mod shop;

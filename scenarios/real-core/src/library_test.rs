@@ -42,6 +42,7 @@ mod plan;
 mod preparation;
 mod profile;
 mod progress;
+mod rejections;
 mod repetitions;
 mod replies;
 mod runner;

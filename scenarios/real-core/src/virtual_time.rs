@@ -18,6 +18,7 @@ mod network;
 mod output;
 pub(super) mod prepared;
 mod programs;
+pub(super) mod rejections;
 pub(super) mod scripted;
 mod sides;
 pub(super) mod topology;

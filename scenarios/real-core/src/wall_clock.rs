@@ -16,6 +16,7 @@ use super::proxy::Proxy;
 use super::recipe::Recipe;
 use super::servers::{RunFolders, Servers};
 use crate::supervision::clocks::Epoch;
+use crate::virtual_time::scripted::ScriptedEnvironment;
 use locklab_host::environment::{AdapterFailure, AdapterOutput, ClockChange, Environment, Notice};
 use locklab_host::host::node_ids;
 use locklab_protocols::id::{ClientId, ServerId};
@@ -135,6 +136,8 @@ impl<'a> WallClockEnvironment<'a> {
         let _interrupted = poll(&mut outputs, PollTimeout::from(millis));
     }
 }
+
+impl ScriptedEnvironment for WallClockEnvironment<'_> {}
 
 impl Environment for WallClockEnvironment<'_> {
     fn now(&self) -> Time {

@@ -7,6 +7,7 @@ mod points;
 mod races;
 mod rare;
 mod recovery;
+mod rejections;
 mod search;
 mod standard;
 mod survey;

@@ -9,11 +9,12 @@ pub(crate) type Table = Map<String, Value>;
 
 /// The actions that a file spells differently: the serialized name, the name in a file, the keys
 /// of its values, and a key that is `true`. Any other action has `for`, or no value.
-const ACTIONS: [(&str, &str, &[&str], Option<&str>); 18] = [
+const ACTIONS: [(&str, &str, &[&str], Option<&str>); 19] = [
     ("delay", "delay", &["by"], None),
     ("slow", "delay", &["for"], None),
     ("cut-replies", "cut", &["for"], Some("one_way")),
     ("power-off", "crash", &[], Some("power_loss")),
+    ("reject", "error", &[], None),
     ("loss", "loss", &["percent", "for"], None),
     ("strobe-clock", "clock-strobe", &["by", "for"], None),
     ("freeze-clock", "clock-freeze", &["for"], None),

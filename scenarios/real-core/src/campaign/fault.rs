@@ -28,6 +28,8 @@ pub(crate) enum Action {
     Reset,
     /// An application's endpoint answers one request with HTTP 503, and does not carry it out.
     Error,
+    /// A server answers one request with an error, does not carry it out, and keeps the connection.
+    Reject,
     /// The pending call is cancelled.
     Cancel,
     /// The hold ends early, so that its release races with a renewal. This disturbs nothing.
@@ -114,6 +116,7 @@ impl Action {
             | Self::PowerOff
             | Self::Reset
             | Self::Error
+            | Self::Reject
             | Self::Cancel
             | Self::Release
             | Self::Stop
@@ -164,6 +167,7 @@ impl Action {
             Self::PowerOff => "power loss",
             Self::Reset => "connection reset",
             Self::Error => "reply with HTTP 503",
+            Self::Reject => "rejected request",
             Self::Stop => "graceful stop",
             Self::Deploy(_) => "rolling deploy with an overlap",
             Self::Late(size) => return format!("a start that is {} late", seconds(tick * size)),
@@ -260,7 +264,7 @@ impl Action {
         match self {
             Self::Crash | Self::PowerOff => "crash",
             Self::Reset => "reset",
-            Self::Error => "error",
+            Self::Error | Self::Reject => "error",
             Self::Cancel => "cancel",
             Self::Release => "release",
             Self::Stop => "stop",

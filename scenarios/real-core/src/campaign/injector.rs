@@ -43,7 +43,7 @@ pub(crate) struct Injection {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Message {
     pub(crate) is_request: bool,
-    /// Its other end, or `None` if a trap has already dropped or delayed it.
+    /// Its other end, or `None` if a trap has already caught it.
     pub(crate) peer: Option<usize>,
 }
 
@@ -122,14 +122,24 @@ impl Injector {
         self.hits.extend((count > 0).then_some(id));
     }
 
-    /// False for a fault of the network or of a disk that nothing has run into.
+    /// The fault that still waits for a request from this client to this server, in order to reject it.
+    pub(crate) fn pending_rejection(&self, client: usize, server: usize) -> Option<usize> {
+        let id = self.faults.iter().rposition(|it| {
+            (it.action, it.client) == (Action::Reject, client)
+                && it.message.is_some_and(|message| message.peer == Some(server))
+        })?;
+        (!self.hits.contains(&id)).then_some(id)
+    }
+
+    /// False for a rejection, or a fault of the network or of a disk, that nothing has run into.
     pub(crate) fn has_effect(&self, id: usize) -> bool {
         let Injection { action, message, .. } = self.faults[id];
-        let is_trapped = matches!(action, Action::Reset | Action::Delay(_) | Action::Cut(_))
-            && message.is_some_and(|message| message.peer.is_none());
+        let is_trapped =
+            matches!(action, Action::Reset | Action::Reject | Action::Delay(_) | Action::Cut(_))
+                && message.is_some_and(|message| message.peer.is_none());
         let needs_hit = action.is_partition()
             || action.kind() == "delay"
-            || matches!(action, Action::Reset | Action::StallDisk(..));
+            || matches!(action, Action::Reset | Action::Reject | Action::StallDisk(..));
         !needs_hit || is_trapped || self.hits.contains(&id)
     }
 
@@ -138,7 +148,7 @@ impl Injector {
         (0..self.faults.len()).filter(|id| self.has_effect(*id)).count()
     }
 
-    /// Injects a fault. Cancelling or ending a call, and stopping a worker, are left to the workload.
+    /// Injects a fault. Cancelling or ending a call, failing a request and stopping a worker are left to the workload.
     pub(crate) fn inject(&mut self, environment: &mut dyn Environment, fault: Injection) {
         let (id, action, slot, now) =
             (self.faults.len(), fault.action, fault.victim(), environment.now());

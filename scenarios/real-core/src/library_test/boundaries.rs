@@ -47,7 +47,7 @@ const MAX_PER_PHASE: usize = 16;
 /// A fault-free case, and the sessions and phases whose messages are its boundaries.
 pub(super) struct Baseline {
     pub(super) case: Case,
-    targets: Vec<(usize, Phase)>,
+    pub(super) targets: Vec<(usize, Phase)>,
 }
 
 pub(super) fn baselines(profile: &Profile, lease: Duration) -> Vec<Baseline> {

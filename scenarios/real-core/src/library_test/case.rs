@@ -267,12 +267,15 @@ impl Case {
             Some(Server::Leader) | None => false,
         };
         let has_wrong_percent = |fault: &Fault| !fault.action.has_valid_percentage();
+        let lacks_request =
+            |it: &Fault| it.action == Action::Reject && !matches!(it.trigger, Trigger::Request(_));
         let has_own_names = self.locks().len() > LOCKS.len();
         let problems = [
             (
                 self.faults().any(|it| it.action.needs_supervisor()),
                 "only a worker can be stopped, deployed or late",
             ),
+            (self.faults().any(lacks_request), "an `error` needs `request` in its `when`"),
             (self.sessions.len() > MAX_SESSIONS, "it has too many sessions"),
             (!(1..=MAX_PATIENCE).contains(&self.patience), "`patience` must be from 1 to 10"),
             (any(&is_too_long) || any(&is_too_frequent), "a duration is out of range"),

@@ -17,9 +17,8 @@ use crate::RealError;
 use crate::campaign::fault::seconds;
 use crate::campaign::injector::Injector;
 use crate::campaign::workload::{Case as _, MAX_ENTRIES, too_costly};
-use locklab_host::environment::{
-    AdapterFailure, AdapterOutput, Environment, Notice, OPERATOR_FAULT,
-};
+use crate::virtual_time::scripted::ScriptedEnvironment;
+use locklab_host::environment::{AdapterFailure, AdapterOutput, Notice, OPERATOR_FAULT};
 use locklab_protocols::id::{NodeId, ServerId};
 use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::Cause;
@@ -36,7 +35,7 @@ const AUDIT_WAIT: Ticks = 8 * LEASE;
 const COSTLY_ENTRIES: usize = 4000;
 
 struct Driver<'a> {
-    environment: &'a mut dyn Environment,
+    environment: &'a mut dyn ScriptedEnvironment,
     setup: &'a Setup<'a>,
     profile: &'a Profile,
     case: &'a Case,
@@ -88,7 +87,7 @@ impl Actor {
 
 /// Runs a case. Unless it starts cold, the clients that it uses must be warmed up.
 pub(super) fn run(
-    environment: &mut dyn Environment,
+    environment: &mut dyn ScriptedEnvironment,
     setup: &Setup<'_>,
     profile: &Profile,
     case: &Case,
@@ -134,6 +133,7 @@ pub(super) fn run(
         ended?;
     }
     driver.history.effective_faults += driver.effective_faults();
+    driver.history.rejectable = driver.environment.rejectable_requests();
     let Driver { environment, history, .. } = driver;
     let (end, hash, steps) = (environment.now(), environment.trace_hash(), environment.steps());
     Ok(History { end, hash, steps, traffic: environment.take_traffic(), ..history })

@@ -45,6 +45,7 @@ pub(super) fn cases(
         (3, faulty),
         (1, repetitions::cases(profile, lease, baselines)),
         (1, at_deadlines),
+        (1, super::rejections::enumerated(baselines)),
         (1, neighbours::cases(profile, lease, baselines)),
         (1, pairs::in_calls(profile, lease, baselines)),
         (2, failover::single_faults(profile, lease)),

@@ -5,9 +5,11 @@ mod faults;
 use super::case::{Action, LEASE, Phase, Ticks};
 use crate::line_protocol::ReleaseOutcome;
 use crate::line_protocol::v2::Mode;
+use crate::virtual_time::rejections::RequestKey;
 use locklab_host::environment::Transmission;
 use locklab_protocols::stable_hash::StableHasher;
 use locklab_protocols::time::Time;
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
@@ -23,6 +25,8 @@ pub(super) struct History {
     pub(super) log: Vec<(Time, Entry)>,
     /// Every write between a client and a server, including those that never arrived.
     pub(super) traffic: Vec<Transmission>,
+    /// The requests that their servers could have rejected.
+    pub(super) rejectable: BTreeSet<RequestKey>,
     /// The adapters that exited by themselves.
     pub(super) exits: Vec<Failure>,
     /// The adapters that failed to answer `init` with `ready`.
@@ -239,14 +243,17 @@ impl History {
         replies.into_iter().take(count).map(|reply| &*reply.text).collect()
     }
 
-    /// A client's requests that arrived in a period.
+    /// A client's requests that arrived in a period. A rejected one did nothing, like one that was lost.
     pub(super) fn requests(
         &self,
         client: usize,
         (from, to): (Time, Time),
     ) -> impl Iterator<Item = (Time, &Message)> {
         self.messages().filter(move |(at, it)| {
-            it.client == client && it.is_request && (from..=to).contains(at)
+            it.client == client
+                && it.is_request
+                && (from..=to).contains(at)
+                && !self.was_rejected(it)
         })
     }
 }

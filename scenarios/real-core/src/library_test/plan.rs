@@ -115,6 +115,7 @@ fn plan<'a>(
             cases.map(|case| Job { step: Some(step.clone()), ..Source::Standard.job(case) }),
         );
     }
+    jobs.extend(super::rejections::standard(&baselines).map(|case| Source::Standard.job(case)));
     let varies_lease = options.lease.is_none() && !profile.lacks_lease_setting;
     let short = follow_up::short_leases(&profile, lease).into_iter().filter(|_| varies_lease);
     let at_deadlines = deadlines::cases(runner, lease)?;

@@ -16,7 +16,7 @@ use super::sources::with_sources;
 use crate::campaign::shrink::Shrunk;
 use crate::campaign::workload::{self, Case as _, Summary, Witness};
 use crate::deployment::Deployment;
-use crate::virtual_time::scripted::Conditions;
+use crate::virtual_time::scripted::{Conditions, ScriptedEnvironment};
 use crate::wall_clock::WallClockLibrary;
 use crate::{Adapter, RealError, VirtualLibrary};
 use locklab_host::environment::Environment;
@@ -113,7 +113,7 @@ impl<'a> Subject<'a> {
     fn distinct_profile(self, selected: &Profile, entry_point: &str) -> Option<Profile> {
         let (mut adapter, lease) = (self.adapter().clone(), selected.lease);
         adapter.about.options.insert(ENTRY_POINT.to_owned(), entry_point.into());
-        let declare = move |environment: &mut dyn Environment| {
+        let declare = move |environment: &mut dyn ScriptedEnvironment| {
             let setup = setup(&adapter, lease, LOCKS.map(str::to_owned).into());
             Ok((initialise(environment, &setup, 0, &mut Vec::new())?, environment.features(0)))
         };
@@ -298,7 +298,7 @@ fn uses(profile: &Profile, case: &Case, client: usize) -> bool {
 
 /// Runs a case with adapters that have not received `init`.
 fn run_fresh(
-    environment: &mut dyn Environment,
+    environment: &mut dyn ScriptedEnvironment,
     (adapter, stop): (&Adapter, &AtomicBool),
     profile: &Profile,
     case: &Case,

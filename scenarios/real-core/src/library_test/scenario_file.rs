@@ -172,6 +172,7 @@ pause = { for = "2400ms" }
             suite::cases(&Profile { servers: 3, elects: true, ..Profile::default() }, lease);
         let actions = [
             Action::Crash,
+            Action::Reject,
             Action::Delay(7),
             Action::Slow(7),
             Action::Cut(7),

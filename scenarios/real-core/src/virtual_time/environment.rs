@@ -10,6 +10,7 @@ use super::engine_error;
 use super::layout::Layout;
 use super::network::ScenarioNetwork;
 use super::output::{Log, Tracer};
+use super::rejections;
 use crate::RealError;
 use crate::adapter_process::{HeardLines, LineDecoder, request_line, with_install_hint};
 use crate::line_protocol::v2::{Details, Features, Line, Request};
@@ -83,12 +84,20 @@ impl VirtualEnvironment {
                 // Only traced runs see these, so they must not change when anything else happens.
                 Some(Event::Delivered(delivery)) => {
                     let sent = self.run_time(delivery.sent);
-                    self.tracer.delivery(self.world.now(), &delivery, sent);
+                    if let Some(edit) = self.tracer.delivery(self.world.now(), &delivery, sent) {
+                        rejections::apply(&mut self.world, &delivery, &edit);
+                    }
                     if self.tracer.is_batch_full() {
                         return Ok(true);
                     }
                 }
-                Some(Event::Written(write)) => self.tracer.write(&write),
+                Some(Event::Written(write)) => {
+                    self.tracer.write(&write);
+                    if let Some(id) = self.tracer.rejections.sprung.take() {
+                        notices.push(Notice::Caught(id));
+                        break false;
+                    }
+                }
                 Some(event) => break self.handle(event)?,
                 None => break false,
             }
@@ -137,7 +146,7 @@ impl VirtualEnvironment {
     }
 
     /// Converts the world's time to the time of the run.
-    fn run_time(&self, time: Time) -> Time {
+    pub(super) fn run_time(&self, time: Time) -> Time {
         Time(time.0.saturating_sub(self.origin.0))
     }
 

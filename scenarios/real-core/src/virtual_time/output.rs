@@ -1,6 +1,7 @@
 //! Collects what programs print and send, for error messages and traces.
 
-use super::wire::{Decoder, Effects, Scripts, Sender, brief, line, single_line};
+use super::rejections::{Rejections, as_seen_by_client, sender};
+use super::wire::{Decoder, Edit, Effects, Scripts, brief, line, single_line};
 use crate::adapter_process::last_lines;
 use crate::site::cache_directory;
 use locklab_host::environment::Transmission;
@@ -103,10 +104,7 @@ struct InFlight {
     text: String,
     /// Its position in the recorded traffic.
     position: Option<usize>,
-}
-
-fn sender(write: &Delivery) -> Sender {
-    if write.to_server { Sender::Client } else { Sender::Server }
+    edit: Option<Edit>,
 }
 
 /// Turns logs and traffic into trace events.
@@ -117,6 +115,7 @@ pub(super) struct Tracer {
     pub(super) connections: Connections,
     /// The writes between clients and servers, if `only_clients` is set, with the world's times.
     pub(super) traffic: Vec<Transmission>,
+    pub(super) rejections: Rejections,
     /// The last source lines that each node announced, and when.
     sources: BTreeMap<usize, (Time, String)>,
     is_enabled: bool,
@@ -133,6 +132,7 @@ impl Tracer {
             nodes,
             connections: Connections::default(),
             traffic: Vec::new(),
+            rejections: Rejections::default(),
             sources: BTreeMap::new(),
             is_enabled,
             only_clients: false,
@@ -173,7 +173,9 @@ impl Tracer {
         let (Connections { decoders, scripts, in_flight }, sent) =
             (&mut self.connections, write.sent);
         let (decoder, effects) = decoders.entry(write.connection).or_default();
-        let pieces = decoder.decode(sender(write), &write.bytes, scripts);
+        let edit = self.rejections.edit(decoder, write);
+        let pieces =
+            decoder.decode(sender(write), as_seen_by_client(write, edit.as_ref()), scripts);
         let text = line(pieces.iter().map(|it| &*it.text));
         let parties = match ends {
             (NodeId::Client(client), NodeId::Server(server)) => Some((client, server, true)),
@@ -183,7 +185,7 @@ impl Tracer {
         let parties = parties.filter(|_| self.only_clients);
         let position = parties.map(|_| self.traffic.len());
         let queue = in_flight.entry((write.connection, write.to_server)).or_default();
-        queue.push_back(InFlight { sent, text: brief(&text), position });
+        queue.push_back(InFlight { sent, text: brief(&text), position, edit });
         let source = self.sources.get(&write.from.0).filter(|it| sent <= it.0 + SOURCE_WINDOW);
         self.traffic.extend(parties.map(|(client, server, is_request)| Transmission {
             connection: write.connection.0,
@@ -196,23 +198,31 @@ impl Tracer {
             effect: effects.of(sender(write), pieces),
             source: source.map(|(_, lines)| lines.clone()),
         }));
+        let rejectable = parties.filter(|_| effects.can_be_rejected);
+        let key = rejectable.map(|(client, server, _)| (client.index(), server.index(), sent));
+        self.rejections.candidates.extend(key);
     }
 
-    /// Traces a delivery. `sent` is when it was sent, in the time of the run.
-    pub(super) fn delivery(&mut self, now: Time, delivery: &Delivery, sent: Time) {
-        let Some((from, to)) = self.ends(delivery) else { return };
+    /// Traces a delivery, and returns the edit that it needs. `sent` is in the time of the run.
+    pub(super) fn delivery(&mut self, now: Time, delivery: &Delivery, sent: Time) -> Option<Edit> {
+        let (from, to) = self.ends(delivery)?;
         let Connections { scripts, in_flight, .. } = &mut self.connections;
         let queue = in_flight.get_mut(&(delivery.connection, delivery.to_server));
-        let text = match queue.and_then(|queue| queue.pop_front_if(|it| it.sent == delivery.sent)) {
-            Some(InFlight { text, position, .. }) => {
-                let recorded = position.and_then(|it| self.traffic.get_mut(it));
-                recorded.into_iter().for_each(|it| it.arrived = Some(now));
-                text
-            }
-            // It was written before tracing began.
-            None => brief(&Decoder::default().render(sender(delivery), &delivery.bytes, scripts)),
-        };
+        let (text, edit) =
+            match queue.and_then(|queue| queue.pop_front_if(|it| it.sent == delivery.sent)) {
+                Some(InFlight { text, position, edit, .. }) => {
+                    let recorded = position.and_then(|it| self.traffic.get_mut(it));
+                    recorded.into_iter().for_each(|it| it.arrived = Some(now));
+                    (text, edit)
+                }
+                // It was written before tracing began.
+                None => (
+                    brief(&Decoder::default().render(sender(delivery), &delivery.bytes, scripts)),
+                    None,
+                ),
+            };
         self.push(now, TraceEvent::Delivered { from, to, message: wire_message(&text), sent });
+        edit
     }
 
     pub(super) fn into_connections(mut self) -> Connections {

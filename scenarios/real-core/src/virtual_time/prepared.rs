@@ -7,7 +7,7 @@
 use super::environment::{Template, VirtualEnvironment};
 use super::layout::Layout;
 use super::library::Described;
-use super::scripted::{Conditions, with_adapters};
+use super::scripted::{Conditions, ScriptedEnvironment, with_adapters};
 use super::workers::Pool;
 use crate::RealError;
 use crate::line_protocol::AdapterDescription;
@@ -73,7 +73,7 @@ impl Snapshots {
         &self,
         (conditions, unused): (Conditions, Vec<usize>),
         preparation: impl Preparation,
-        run: impl FnOnce(&mut dyn Environment) -> Result<T, RealError> + Send + 'static,
+        run: impl FnOnce(&mut dyn ScriptedEnvironment) -> Result<T, RealError> + Send + 'static,
     ) -> Result<Option<T>, RealError> {
         let layout = Arc::clone(&self.layout);
         self.stages.run(key(conditions, &preparation), move |stage| {

@@ -2,12 +2,14 @@
 
 use super::VirtualLibrary;
 use super::environment::VirtualEnvironment;
+use super::rejections::{RejectionTrap, RequestKey};
 use super::workers::{COUNTED_SEEDS, RECURRING_STARTS, start_seed};
 use crate::RealError;
 use locklab_host::environment::Environment;
 use locklab_sim::Plan;
 use locklab_sim::network::{Delay, Network};
 use locklab_virtual_time::Config;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -72,12 +74,35 @@ impl Conditions {
     }
 }
 
+/// An environment for scripted cases. Only virtual time can have a request rejected.
+pub(crate) trait ScriptedEnvironment: Environment {
+    /// Replaces the traps whose ids begin with this number.
+    fn set_rejections(&mut self, _session: usize, _traps: Vec<RejectionTrap>) {}
+
+    /// The requests so far that their servers could have rejected.
+    fn rejectable_requests(&self) -> BTreeSet<RequestKey> {
+        BTreeSet::new()
+    }
+}
+
+impl ScriptedEnvironment for VirtualEnvironment {
+    fn set_rejections(&mut self, session: usize, traps: Vec<RejectionTrap>) {
+        self.tracer.rejections.traps.retain(|it| it.id.0 != session);
+        self.tracer.rejections.traps.extend(traps);
+    }
+
+    fn rejectable_requests(&self) -> BTreeSet<RequestKey> {
+        let candidates = self.tracer.rejections.candidates.iter();
+        candidates.map(|&(client, server, sent)| (client, server, self.run_time(sent))).collect()
+    }
+}
+
 impl VirtualLibrary {
     /// Calls `run` with empty servers, and with adapters that have not received `init`.
     pub(crate) fn run_fresh<T: Send + 'static>(
         &self,
         conditions: Conditions,
-        run: impl FnOnce(&mut dyn Environment) -> Result<T, RealError> + Send + 'static,
+        run: impl FnOnce(&mut dyn ScriptedEnvironment) -> Result<T, RealError> + Send + 'static,
     ) -> Result<T, RealError> {
         let simulation = (Arc::new(conditions.plan()), conditions.config());
         let result = self.workers.run_with_size(conditions.clients, simulation, |environment| {
@@ -103,7 +128,6 @@ pub(super) fn scripted(mut environment: VirtualEnvironment) -> VirtualEnvironmen
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::collections::BTreeSet;
 
     fn start(seed: u64) -> u64 {
         Conditions { seed, ..Conditions::default() }.start()

@@ -17,6 +17,7 @@ mod nats;
 mod postgres;
 mod reader;
 mod redis;
+mod rejection;
 pub(crate) mod request;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -24,6 +25,7 @@ mod zookeeper;
 
 pub(super) use effects::Effects;
 pub(crate) use redis::Scripts;
+pub(crate) use rejection::Edit;
 
 use frame::{Call, Frame, Status};
 use reader::Reader;
@@ -97,6 +99,7 @@ pub(crate) struct Decoder {
     protocol: Protocol,
     /// The start of an incomplete message, by sender.
     buffers: [Vec<u8>; 2],
+    rejection: Option<rejection::Remainder>,
 }
 
 impl Protocol {

@@ -1,8 +1,9 @@
 //! The part of a world's public interface that concerns names, addresses and connections.
 
 use super::directory::stored_default;
+use super::tcp::EndId;
 use super::world::World;
-use crate::{Error, Event, NodeId, RequestId};
+use crate::{ConnectionId, Delivery, Error, Event, NodeId, RequestId};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// The longest host name that DNS allows.
@@ -69,6 +70,31 @@ impl World {
     /// peer's ends stay half-open until they send something.
     pub fn reset_connections(&mut self, node: NodeId, peer: NodeId) -> usize {
         self.kernel.tcp.reset_connections(node, peer)
+    }
+
+    /// Gives the receiver other bytes in place of the [delivery](Event::Delivered) that
+    /// [`run_until`](Self::run_until) has just returned. It has not read them yet.
+    pub fn replace_delivery(&mut self, delivery: &Delivery, bytes: &[u8]) {
+        let id = EndId { connection: delivery.connection, is_server: delivery.to_server };
+        // A retransmission that fills a gap delivers several writes at once.
+        let later = self.kernel.events.iter().map(|event| match event {
+            Event::Delivered(it)
+                if (it.connection, it.to_server) == (id.connection, id.is_server) =>
+            {
+                it.bytes.len()
+            }
+            _ => 0,
+        });
+        self.kernel.tcp.replace_unread(id, (delivery.bytes.len(), later.sum()), bytes);
+    }
+
+    /// Sends bytes to the client of a connection as if its server had written them, and with
+    /// `is_last` also the end of the stream. Does nothing if the connection has failed.
+    pub fn send_as_server(&mut self, connection: ConnectionId, bytes: &[u8], is_last: bool) {
+        let (id, now) = (EndId { connection, is_server: true }, self.kernel.now);
+        if self.kernel.tcp.write(id, bytes, now).is_ok() && is_last {
+            self.kernel.tcp.shut_down(id, false, true, now);
+        }
     }
 
     /// Retransmits all unacknowledged packets now. Without this, a connection recovers from a

@@ -26,7 +26,7 @@ const KINDS: [(&str, Option<&str>); 13] = [
 ];
 
 const WITHOUT_DURATION: [&str; 4] = ["crash", "stop", "reset", "error"];
-const OF_CONNECTIONS: [&str; 2] = ["reset", "delay"];
+const OF_CONNECTIONS: [&str; 3] = ["reset", "error", "delay"];
 const OF_SERVERS: [&str; 3] = ["server", "restart", "failover"];
 
 /// What a table of limits can be about.
@@ -83,7 +83,7 @@ impl Target {
         match self {
             Self::Worker => !OF_SERVERS.contains(&kind),
             Self::Server => OF_SERVERS.contains(&kind) || OF_CONNECTIONS.contains(&kind),
-            Self::Endpoint => OF_CONNECTIONS.contains(&kind) || kind == "error",
+            Self::Endpoint => OF_CONNECTIONS.contains(&kind),
         }
     }
 }

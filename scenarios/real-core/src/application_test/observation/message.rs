@@ -35,6 +35,8 @@ pub(crate) struct Message {
     pub(crate) is_request: bool,
     /// Whether it is a request that changes something and gets no reply.
     pub(crate) is_unanswered: bool,
+    /// Whether it completes a request that a server could reject.
+    pub(crate) can_be_rejected: bool,
     pub(crate) sent: Time,
     pub(crate) arrived: Time,
     pub(crate) text: String,

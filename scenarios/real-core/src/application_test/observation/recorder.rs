@@ -68,6 +68,10 @@ impl Recorder {
         self.operations.truncate(count);
     }
 
+    pub(crate) fn decoder(&mut self, connection: ConnectionId) -> &mut Decoder {
+        &mut self.connections.entry(connection).or_default().decoder
+    }
+
     /// Returns the message of a write, and the positions of the operations that it begins or concludes.
     pub(crate) fn record(
         &mut self,
@@ -106,10 +110,12 @@ impl Recorder {
             connection.last_label.clone_from(&label);
         }
         let Stamp { sent, arrived, clock_reads, .. } = stamp;
+        let has_error = |it: &usize| self.operations[*it].request.possible_error.is_some();
         let message = Arc::new(Message {
             route,
             is_request,
             is_unanswered,
+            can_be_rejected: is_request && touched.iter().any(has_error),
             sent,
             arrived,
             text,

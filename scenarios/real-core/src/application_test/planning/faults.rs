@@ -66,12 +66,15 @@ impl Target {
     /// The fault, if it applies to this message. It is shortened to what must be tolerated.
     pub(super) fn fault(&self, application: &Application, action: Action) -> Option<Fault> {
         let route = self.message.route;
+        let is_rejection = action == Action::Error && route.party == Party::Server;
+        let action = if is_rejection { Action::Reject } else { action };
         let applies = match action {
             Action::IsolateServer(..) | Action::PartitionServer(..) => {
                 route.party == Party::Server && application.service_of(route.peer).len() > 1
             }
             Action::Deploy(_) => application.spec(route.worker).is_deployed(),
             Action::Error => route.party == Party::Endpoint && self.message.is_request,
+            Action::Reject => route.party == Party::Server && self.message.can_be_rejected,
             _ => action.server().is_none() || route.party == Party::Server,
         };
         let fault = Fault::at(&self.message, action, false);

@@ -74,6 +74,7 @@ impl Standard {
         );
         planner.at_steps(Tier::Resets, base, &work, Action::Reset);
         planner.at_steps(Tier::Pauses, base, &work, pause);
+        planner.add(Tier::Others, base, super::rejections::faults(application, &points));
         planner.others(&work, &points);
         let sites = planner
             .cases

@@ -13,6 +13,7 @@ use crate::application_test::running::{Case, Fault, Runner};
 use crate::campaign::case_file::{
     Scale, Table, read_action, table, tables, write_action, write_table,
 };
+use crate::campaign::fault::Action;
 use locklab_protocols::time::Time;
 use locklab_sim::text::parse_duration;
 use serde_json::{Value, json};
@@ -96,7 +97,12 @@ fn read_fault(application: &Application, fault: Table) -> Result<Fault, String> 
         "message": if is_request && !message.contains('#') { request_label(&message) } else { message },
         "action": read_action(action, MILLISECONDS)?,
     })));
-    serde_json::from_value(fault.into()).map_err(|why| why.to_string())
+    let mut fault: Fault = serde_json::from_value(fault.into()).map_err(|why| why.to_string())?;
+    // A file has one name for the errors of servers and of endpoints.
+    if fault.action == Action::Reject && application.endpoint_at(fault.peer).is_some() {
+        fault.action = Action::Error;
+    }
+    Ok(fault)
 }
 
 impl ApplicationScenario {

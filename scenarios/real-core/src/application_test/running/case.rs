@@ -320,11 +320,12 @@ impl Case {
             .any(|it| it.after_clock_reads > 0 && it.action.kind() != "pause")
         {
             Err("only a pause can have `after_clock_reads`")
-        } else if self.faults.iter().any(|it| {
-            it.action == Action::Error
-                && (!it.is_request || application.endpoint_at(it.peer).is_none())
+        } else if self.faults.iter().any(|it| match it.action {
+            Action::Error => !it.is_request || application.endpoint_at(it.peer).is_none(),
+            Action::Reject => !it.is_request || !application.is_fallible_server(it.peer),
+            _ => false,
         }) {
-            Err("only a request to an endpoint can get an error")
+            Err("only a request to an endpoint or a server can get an error")
         } else if self.faults.iter().any(|it| it.is_race && !matches!(it.action, Action::Delay(_)))
         {
             Err("only a delay can have `is_race`")

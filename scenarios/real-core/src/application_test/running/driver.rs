@@ -5,6 +5,7 @@ mod faults;
 mod idle;
 mod invariants;
 mod recovery;
+mod rejections;
 mod shutdown;
 mod starts;
 mod surveys;

@@ -58,6 +58,9 @@ impl Injector {
             }
             (Action::Reset, None) => "has its connections reset".to_owned(),
             (Action::Error, _) => return "gets HTTP 503 for its next request".to_owned(),
+            (Action::Reject, _) => {
+                return format!("has a {} rejected", message.as_deref().unwrap_or("request"));
+            }
             (Action::Stop, _) => "gets SIGTERM".to_owned(),
             (Action::Deploy(_), _) => {
                 return format!("is redeployed, and will overlap with its new copy for {duration}");

@@ -7,6 +7,7 @@ use crate::campaign::injector::{Injection, Message};
 use crate::library_test::case::{Action, Fault, Phase, Ticks, Trigger};
 use crate::library_test::history::{Disturbance, Entry, Failure, Origin, Victim};
 use crate::line_protocol::v2::{Operation, Request};
+use crate::virtual_time::rejections::RejectionTrap;
 use locklab_host::environment::Trap;
 use std::time::Duration;
 
@@ -25,10 +26,14 @@ impl Driver<'_> {
         let (session, mut traps) = (&self.actors[index].session, Vec::new());
         let (slot, reaction) =
             (self.slot(session.client), self.history.ticks(REACTION).min(MAX_REACTION));
-        let faults = session.faults.iter().enumerate();
+        let (faults, mut rejections) = (session.faults.iter().enumerate(), Vec::new());
         for (number, fault) in faults.filter(|(_, it)| Some(it.phase) == phase) {
             let id = (index, number);
             let (is_request, remaining) = match fault.trigger {
+                Trigger::Request(remaining) if fault.action == Action::Reject => {
+                    rejections.push(RejectionTrap { id, slot, remaining });
+                    continue;
+                }
                 Trigger::After(ticks) => {
                     self.timers.push((self.after(ticks), id));
                     continue;
@@ -46,6 +51,7 @@ impl Driver<'_> {
             traps.push(Trap { id, slot, is_request, remaining, delay, reaction });
         }
         self.environment.set_traps(&|trap| trap.id.0 != index, traps);
+        self.environment.set_rejections(index, rejections);
     }
 
     pub(super) fn fire_timers(&mut self) -> Result<(), RealError> {
@@ -92,6 +98,7 @@ impl Driver<'_> {
         let fault = Injection { message, ..self.injection(client, action) };
         let is_applicable = match action {
             Action::Cancel => pending.is_some() && actor.phase != Some(Phase::Hold),
+            Action::Reject => matches!(trigger, Trigger::Request(_)),
             Action::Pause(_) => self.clients[client] == Client::Running,
             _ => self.injector.can_inject(&fault),
         };

@@ -1,7 +1,7 @@
 //! How long the faults of a history last. A fault is *healed* when packets flow again, *settled* when
 //! the servers have a leader too, and *recovered* when everything must work again.
 
-use super::{Disturbance, History, Origin, Victim};
+use super::{Disturbance, History, Message, Origin, Victim};
 use crate::library_test::case::{Action, BRIEF, RECOVERY};
 use locklab_protocols::time::Time;
 use std::time::Duration;
@@ -51,6 +51,11 @@ impl History {
     /// The faults of the case that were injected.
     pub(in super::super) fn injected(&self) -> impl Iterator<Item = &Disturbance> {
         self.disturbances.iter().filter(|fault| matches!(fault.origin, Origin::Case(..)))
+    }
+
+    pub(super) fn was_rejected(&self, request: &Message) -> bool {
+        let place = (Action::Reject, Victim::Client(request.client), request.sent);
+        self.disturbances.iter().any(|it| (it.action, it.victim, it.from) == place)
     }
 
     /// The faults of a client or of the servers that began by this time.

@@ -11,11 +11,14 @@ pub(crate) struct Effects {
     /// The requests without a reply, with their channels.
     open: Vec<(u64, Request)>,
     prepared: Prepared,
+    /// Whether the last write has completed a request that the server could reject.
+    pub(crate) can_be_rejected: bool,
 }
 
 impl Effects {
     /// The strongest effect that a server's write reports. An event counts as a read.
     pub(crate) fn of(&mut self, sender: Sender, pieces: Vec<Piece>) -> Option<Effect> {
+        self.can_be_rejected = false;
         let has_content = pieces.iter().any(|it| !it.text.is_empty());
         let frames = Vec::from_iter(pieces.into_iter().flat_map(|it| it.frames));
         let event = (frames.is_empty() && self.open.is_empty()).then_some(Effect::Read);
@@ -30,7 +33,9 @@ impl Effects {
             Frame::Request { channel, call } => {
                 // Only the last undecoded request is taken to get a reply.
                 self.open.retain(|it| it.0 != OPAQUE);
-                self.open.push((channel, interpret(call)));
+                let request = interpret(call);
+                self.can_be_rejected |= request.possible_error.is_some();
+                self.open.push((channel, request));
                 None
             }
             Frame::Reply { channel, status, is_in_transaction } => {

@@ -31,6 +31,8 @@ pub(super) struct Session {
     is_etcd: bool,
     /// True if it asked only for the headers.
     is_head: bool,
+    /// The number of requests without a reply.
+    unanswered: usize,
 }
 
 pub(super) fn is_request(bytes: &[u8]) -> bool {
@@ -51,10 +53,18 @@ impl Session {
         if matches!(
             (side.expected, sender),
             (Expected::Head, _) | (Expected::Chunk | Expected::Anything, Sender::Server)
-        ) {
-            frames.extend(side.frame.take().map(etcd::from_gateway));
+        ) && let Some(frame) = side.frame.take()
+        {
+            frames.push(etcd::from_gateway(frame));
+            let change = if sender == Sender::Client { 1 } else { -1 };
+            self.unanswered = self.unanswered.saturating_add_signed(change);
         }
         Ok(text)
+    }
+
+    /// True between a complete reply and the next request.
+    pub(super) fn is_idle(&self) -> bool {
+        self.unanswered == 0 && self.sides.iter().all(|it| matches!(it.expected, Expected::Head))
     }
 
     fn part(&mut self, sender: Sender, input: &mut Reader<'_>) -> Decoded {

@@ -1,6 +1,10 @@
 //! Decodes the client/server protocol of MySQL and MariaDB
 //! (<https://mariadb.com/kb/en/clientserver-protocol/>).
 
+mod rejection;
+
+pub(super) use rejection::Types;
+
 use super::frame::{self, Call, Command, Dialect, Effect, Frame, Status};
 use super::{Decoded, Reader, Sender, Stuck, value};
 use std::collections::{BTreeMap, VecDeque};

@@ -131,6 +131,11 @@ impl Session {
         })
     }
 
+    /// The last statement of the batch that the client is sending.
+    pub(super) fn last_executed(&self) -> Option<&frame::Statement> {
+        self.batch.last()
+    }
+
     /// A batch that only prepares statements is empty.
     fn end_batch(&mut self) -> Frame {
         let call = Call::Sql(Dialect::Postgres, std::mem::take(&mut self.batch));

@@ -1,10 +1,12 @@
 //! The meaning of a request, in the same terms for every protocol.
 
 mod durations;
+mod errors;
 mod fields;
 mod redis;
 mod sql;
 
+pub(crate) use errors::ServerError;
 pub(crate) use sql::Prepared;
 
 use super::frame::{Call, Effect, Status};
@@ -56,6 +58,8 @@ pub(crate) struct Request {
     pub(crate) is_claim: bool,
     /// Whether it adds something each time that it is sent.
     pub(crate) is_cumulative: bool,
+    /// The error with which its server could reject it.
+    pub(crate) possible_error: Option<ServerError>,
     pub(crate) is_commit: bool,
     pub(crate) changes_schema: bool,
     pub(crate) lock: Option<SessionLock>,
@@ -76,6 +80,7 @@ impl Request {
             empty_reply: EmptyReply::Changed,
             is_claim: false,
             is_cumulative: false,
+            possible_error: None,
             is_commit: false,
             changes_schema: false,
             lock: None,
@@ -84,6 +89,7 @@ impl Request {
 
     /// `now` is the time since 1970, with which deadlines are compared.
     pub(crate) fn of(call: Call, now: Duration, prepared: &mut Prepared) -> Self {
+        let error_of = errors::rule(&call);
         let mut request = match call {
             Call::Sql(dialect, statements) => sql::request(dialect, &statements, now, prepared),
             Call::Redis(words, script) => redis::request(&words, script.as_deref(), now),
@@ -99,7 +105,7 @@ impl Request {
             .program
             .bytes()
             .fold(0_u16, |hash, byte| hash.wrapping_mul(31).wrapping_add(byte.into()));
-        Self { digest, ..request }
+        Self { digest, possible_error: error_of(&request), ..request }
     }
 
     /// Its effect, unless the reply shows that it has changed nothing.

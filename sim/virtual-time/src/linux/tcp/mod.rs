@@ -122,6 +122,20 @@ impl Tcp {
         ids.len()
     }
 
+    /// Replaces `length` unread bytes, which precede the last `later` ones.
+    pub(super) fn replace_unread(
+        &mut self,
+        id: EndId,
+        (length, later): (usize, usize),
+        bytes: &[u8],
+    ) {
+        let Some(End { inbox, .. }) = self.ends.get_mut(&id) else { return };
+        let Some(start) = inbox.len().checked_sub(length + later) else { return };
+        let rest = inbox.split_off(start + length);
+        inbox.truncate(start);
+        inbox.extend(bytes.iter().chain(&rest));
+    }
+
     /// Forgets a node's sockets without telling their peers.
     pub(super) fn power_off(&mut self, node: NodeId) {
         for id in self.find(|end| end.node == node) {

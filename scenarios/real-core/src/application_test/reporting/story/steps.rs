@@ -163,8 +163,11 @@ impl Builder<'_> {
         step.request =
             main.asked.as_ref().map(|it| part(it, all.iter().map(|it| &*it.texts[0]).collect()));
         // The results of a transaction in Redis come with its end.
-        let is_queued =
-            |it: &&Operation| it.is_uncommitted && all.iter().any(|it| it.request.is_commit);
+        let is_queued = |it: &&Operation| {
+            it.is_uncommitted
+                && it.status != Some(Status::Failed)
+                && all.iter().any(|it| it.request.is_commit)
+        };
         let replies =
             all.iter().filter(|it| !is_queued(it) && it.answered.is_some()).map(|it| &*it.texts[1]);
         let last = all
@@ -177,7 +180,9 @@ impl Builder<'_> {
             .map(|it| part(it, replies.collect()));
         // A client that is told that a script is unknown loads it, and repeats its request.
         let is_noise = all.iter().all(|it| it.effect == Effect::Chatter) && !main.request.is_commit
-            || main.status == Some(Status::Failed) && main.request.verb == "EVAL";
+            || main.status == Some(Status::Failed)
+                && main.request.verb == "EVAL"
+                && !step.has_fault();
         if !is_noise && !main.request.is_undecoded() {
             step.is_write = main.asked.is_some() && main.request.effect == Effect::Change;
             step.is_denied = step.reply.is_some() && main.is_denied();

@@ -3,6 +3,7 @@
 use super::{Driver, Entry};
 use crate::application_test::checking::outcome::refusal;
 use crate::application_test::observation::{Effect, Party, Route, Stamp};
+use crate::virtual_time::rejections::as_seen_by_client;
 use locklab_virtual_time::{Delivery, NodeId};
 
 impl Driver<'_> {
@@ -86,8 +87,10 @@ impl Driver<'_> {
             starts: self.history.workers[worker].starts,
             ..stamp
         };
+        let edit = self.intercept(route, delivery);
+        let bytes = as_seen_by_client(delivery, edit.as_ref());
         let (message, touched) =
-            self.history.recorder.record(route, delivery.to_server, &delivery.bytes, stamp);
+            self.history.recorder.record(route, delivery.to_server, bytes, stamp);
         let operations = || touched.iter().map(|index| &self.history.recorder.operations()[*index]);
         let effect = operations().map(|it| it.effect).min().unwrap_or(Effect::Chatter);
         self.has_unchecked_write = self.has_unchecked_write

@@ -22,6 +22,10 @@ static COMMANDS: LazyLock<BTreeMap<&str, (Effect, &str)>> = LazyLock::new(|| {
 const CUMULATIVE: [&str; 9] =
     ["incr", "incrby", "decr", "decrby", "hincrby", "lpush", "rpush", "xadd", "append"];
 
+pub(super) fn is_known(verb: &str) -> bool {
+    COMMANDS.contains_key(&*verb.to_ascii_lowercase())
+}
+
 /// The positions of a command's keys. Those of a module's command are unknown, and its first argument is the usual one.
 fn key_positions(rule: &str, words: &[String]) -> Vec<usize> {
     let numbers = Vec::from_iter(

@@ -14,7 +14,7 @@ use std::time::Duration;
 pub(crate) type Prepared = BTreeMap<String, Vec<Term>>;
 
 /// The resource that stands for all advisory and named locks.
-const LOCK: &str = "(lock)";
+pub(super) const LOCK: &str = "(lock)";
 
 /// The built-in functions that clients call alone, and that change no data. So do those of PostgreSQL's `pg_` prefix.
 #[rustfmt::skip]

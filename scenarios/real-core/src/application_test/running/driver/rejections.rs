@@ -1,0 +1,31 @@
+//! Has a server reject a worker's request, just before it would read it.
+
+use super::Driver;
+use crate::application_test::observation::Route;
+use crate::campaign::fault::Action;
+use crate::virtual_time::rejections::{apply, sender};
+use crate::virtual_time::wire::Edit;
+use locklab_virtual_time::Delivery;
+
+impl Driver<'_> {
+    /// Edits a write that has just arrived, if a rejection needs that. It must not have been recorded yet.
+    pub(super) fn intercept(&mut self, route: Route, delivery: &Delivery) -> Option<Edit> {
+        let place = (Action::Reject, delivery.sent.0, route.worker, route.peer);
+        let mut faults = self.case.faults.iter();
+        let is_due = faults.any(|it| (it.action, it.sent_ns, it.worker, it.peer) == place);
+        let client = self.application.slot(route.worker);
+        let decoder = self.history.recorder.decoder(route.connection);
+        let edit = if is_due
+            && delivery.to_server
+            && let Some(fault) = self.injector.pending_rejection(client, route.peer)
+            && let Some(edit) = decoder.reject(&delivery.bytes)
+        {
+            self.injector.record_hits(fault, 1);
+            edit
+        } else {
+            decoder.continue_rejection(sender(delivery), &delivery.bytes)?
+        };
+        apply(self.machines.world(), delivery, &edit);
+        Some(edit)
+    }
+}
