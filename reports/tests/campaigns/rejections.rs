@@ -78,7 +78,7 @@ fn a_rejected_command_makes_redis_discard_its_transaction_unless_that_is_exclude
     };
     project("", "").expect(TEST, 1, &["set a 1", "OOM command not allowed", "EXECABORT"]);
     project("", "| { ! grep EXECABORT; }").expect(TEST, 0, &[]);
-    project("faults.redis-synced.error = false", "").expect(TEST, 3, &[]);
+    project("faults.redis.error = false", "").expect(TEST, 3, &[]);
 }
 
 #[test]

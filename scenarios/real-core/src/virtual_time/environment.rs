@@ -1,5 +1,6 @@
 //! The host's [`Environment`] in virtual time: one world with a node per server and client.
 
+mod events;
 pub(crate) mod machines;
 mod start;
 
@@ -10,7 +11,6 @@ use super::engine_error;
 use super::layout::Layout;
 use super::network::ScenarioNetwork;
 use super::output::{Log, Tracer};
-use super::rejections;
 use crate::RealError;
 use crate::adapter_process::{HeardLines, LineDecoder, request_line, with_install_hint};
 use crate::line_protocol::v2::{Details, Features, Line, Request};
@@ -23,7 +23,7 @@ use locklab_sim::aim::NodeSet;
 use locklab_sim::fault::{DiskLoss, ResetEnds};
 use locklab_sim::links::LinkRule;
 use locklab_sim::outcome::{TraceEntry, TraceEvent};
-use locklab_virtual_time::{Event, ExitStatus, NodeId, ProcessId, World};
+use locklab_virtual_time::{ExitStatus, NodeId, ProcessId, World};
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
@@ -74,77 +74,6 @@ struct AdapterGuest {
 }
 
 impl VirtualEnvironment {
-    /// Runs the world until one event or the cluster's next deadline, at most until `deadline`.
-    /// Returns true if there is output for the host.
-    fn step(&mut self, deadline: Time, notices: &mut Vec<Notice>) -> Result<bool, RealError> {
-        let limit = self.cluster.next_deadline().map_or(deadline, |at| at.min(deadline));
-        let limit = limit.max(self.world.now());
-        let has_output = loop {
-            match self.world.run_until(limit, &mut self.network).map_err(engine_error)? {
-                // Only traced runs see these, so they must not change when anything else happens.
-                Some(Event::Delivered(delivery)) => {
-                    let sent = self.run_time(delivery.sent);
-                    if let Some(edit) = self.tracer.delivery(self.world.now(), &delivery, sent) {
-                        rejections::apply(&mut self.world, &delivery, &edit);
-                    }
-                    if self.tracer.is_batch_full() {
-                        return Ok(true);
-                    }
-                }
-                Some(Event::Written(write)) => {
-                    self.tracer.write(&write);
-                    if let Some(id) = self.tracer.rejections.sprung.take() {
-                        notices.push(Notice::Caught(id));
-                        break false;
-                    }
-                }
-                Some(event) => break self.handle(event)?,
-                None => break false,
-            }
-        };
-        self.cluster.poll(&mut self.world, notices)?;
-        Ok(has_output)
-    }
-
-    /// Returns true if the event is output for the host.
-    fn handle(&mut self, event: Event) -> Result<bool, RealError> {
-        let (Event::Stdout { process, .. }
-        | Event::Stderr { process, .. }
-        | Event::Exited { process, .. }) = event
-        else {
-            return self.cluster.handle(&mut self.world, &event).map(|()| false);
-        };
-        let now = self.world.now();
-        let client = self.adapters.iter().position(|it| it.process == Some(process));
-        let log = match client {
-            Some(client) => Some(&mut self.adapters[client].stderr),
-            None => self.cluster.log_of(process).map(|(_, log)| log),
-        };
-        log.into_iter().for_each(|log| log.note_missing(self.world.missing_features(process)));
-        match (client, event) {
-            (Some(client), Event::Stdout { bytes, .. }) => {
-                let adapter = &mut self.adapters[client];
-                adapter.decoder.push(&bytes, &mut adapter.output);
-                return Ok(true);
-            }
-            (Some(client), Event::Exited { status, .. }) => {
-                self.adapters[client].exit = Some(status);
-                return Ok(true);
-            }
-            (Some(client), Event::Stderr { bytes, .. }) => {
-                let lines = self.adapters[client].stderr.append(&bytes);
-                self.tracer.log_lines(now, self.layout.servers.len() + client, &lines);
-            }
-            (None, Event::Stdout { bytes, .. } | Event::Stderr { bytes, .. }) => {
-                if let Some((slot, log)) = self.cluster.log_of(process) {
-                    self.tracer.log_lines(now, slot, &log.append(&bytes));
-                }
-            }
-            (_, event) => self.cluster.handle(&mut self.world, &event)?,
-        }
-        Ok(false)
-    }
-
     /// Converts the world's time to the time of the run.
     pub(super) fn run_time(&self, time: Time) -> Time {
         Time(time.0.saturating_sub(self.origin.0))

@@ -2,7 +2,7 @@
 
 use crate::support::{Lab, guest, seconds, seeded};
 use locklab_sim::chance::Chance;
-use locklab_virtual_time::{Config, Event, NodeId, Packet};
+use locklab_virtual_time::{Config, Event, NodeId, Packet, PacketKind};
 use std::time::Duration;
 
 const SERVER: NodeId = NodeId(0);
@@ -54,6 +54,25 @@ fn a_one_way_cut_delivers_the_request_once_and_holds_the_reply() {
     lab.world.retransmit_now();
     assert_eq!(lab.timed(20.0)[0], "6.0 read: ping");
     assert_eq!(deliveries(&lab), [(true, &b"ping"[..]), (false, &b"ping"[..])]);
+}
+
+#[test]
+fn a_delivery_is_replaced_although_a_later_one_has_arrived_with_it() {
+    let mut lab = connected("sleep=2 send send read");
+    let mut is_first = true;
+    let mut network = |packet: Packet| {
+        let is_lost = packet.kind == PacketKind::Data && std::mem::take(&mut is_first);
+        (!is_lost).then_some(Duration::from_millis(1))
+    };
+    let first = loop {
+        if let Event::Delivered(it) =
+            lab.world.run_until(seconds(9.0), &mut network).unwrap().unwrap()
+        {
+            break it;
+        }
+    };
+    lab.world.replace_delivery(&first, b"x");
+    assert!(lab.text(20.0).starts_with("read: xping\n"));
 }
 
 #[test]

@@ -193,6 +193,20 @@ fn a_failed_release_excuses_nothing_once_its_client_has_crashed() {
 }
 
 #[test]
+fn a_rejection_explains_a_failed_release_but_leaves_the_connection_open() {
+    let profile = Profile { ends_with_connection: true, ..renewed_lease() };
+    let overlap = vec![holder(0, (0, 0, 700)), holder(1, (50, 210, 300))];
+    assert!(bug_of(overlap, &[fault(200, Action::Reject)], &profile).is_some());
+    let leak_after = |outcome| {
+        let mut failed = holder(0, (0, 0, 100));
+        failed.calls[1].outcome = Outcome::Released(outcome);
+        bug_of(vec![failed, waiter(1, 200, 8200)], &[fault(100, Action::Reject)], &profile)
+    };
+    assert_eq!(leak_after(ReleaseOutcome::Unknown), None);
+    assert_eq!(leak_after(ReleaseOutcome::Done), Some(Property::NoLeak));
+}
+
+#[test]
 fn a_reset_excuses_a_renewed_lease_only_if_it_also_ends_with_its_connection() {
     let bug = |ends_with_connection| {
         let overlap = vec![holder(0, (0, 0, 700)), holder(1, (50, 210, 300))];
