@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::library_test::case::Server;
+use crate::library_test::history::Role;
 
 #[test]
 fn a_loss_after_a_release_is_a_bug_only_if_the_race_caused_it() {
@@ -200,7 +201,8 @@ fn a_rejection_explains_a_failed_release_but_leaves_the_connection_open() {
     let leak_after = |outcome| {
         let mut failed = holder(0, (0, 0, 100));
         failed.calls[1].outcome = Outcome::Released(outcome);
-        bug_of(vec![failed, waiter(1, 200, 8200)], &[fault(100, Action::Reject)], &profile)
+        let auditor = Record { role: Role::Audit, ..waiter(1, 200, 8200) };
+        bug_of(vec![failed, auditor], &[fault(100, Action::Reject)], &profile)
     };
     assert_eq!(leak_after(ReleaseOutcome::Unknown), None);
     assert_eq!(leak_after(ReleaseOutcome::Done), Some(Property::NoLeak));
