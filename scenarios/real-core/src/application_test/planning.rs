@@ -10,6 +10,7 @@ mod points;
 mod races;
 mod rare;
 mod recovery;
+mod rejections;
 mod search;
 mod standard;
 mod survey;

@@ -7,6 +7,7 @@ mod idle;
 mod invariants;
 mod output;
 mod recovery;
+mod rejections;
 mod shutdown;
 mod start_order;
 mod starts;

@@ -37,7 +37,10 @@ impl<'a> Driver<'a> {
     fn may_end(&self, name: &str) -> bool {
         match self.invariant(name) {
             Some(invariant) => invariant.can_heal() && invariant.every.is_none(),
-            None if name == RECOVERY => self.abandoned_worker().is_none(),
+            None if name == RECOVERY => {
+                self.abandoned_worker().is_none()
+                    && !self.copies(None).any(|it| self.is_waiting(it))
+            }
             None => name == PROGRESS && self.application.file.progress.is_some(),
         }
     }

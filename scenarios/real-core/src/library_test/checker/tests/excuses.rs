@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::library_test::case::Server;
+use crate::library_test::history::Role;
 
 #[test]
 fn a_loss_after_a_release_is_a_bug_only_if_the_race_caused_it() {
@@ -190,6 +191,21 @@ fn a_failed_release_excuses_nothing_once_its_client_has_crashed() {
     };
     let faults = [fault(100, Action::Reset), fault(9000, Action::Crash)];
     assert_eq!([leaks(&faults[..1]), leaks(&faults)], [None, Some(Property::NoLeak)]);
+}
+
+#[test]
+fn a_rejection_explains_a_failed_release_but_leaves_the_connection_open() {
+    let profile = Profile { ends_with_connection: true, ..renewed_lease() };
+    let overlap = vec![holder(0, (0, 0, 700)), holder(1, (50, 210, 300))];
+    assert!(bug_of(overlap, &[fault(200, Action::Reject)], &profile).is_some());
+    let leak_after = |outcome| {
+        let mut failed = holder(0, (0, 0, 100));
+        failed.calls[1].outcome = Outcome::Released(outcome);
+        let auditor = Record { role: Role::Audit, ..waiter(1, 200, 8200) };
+        bug_of(vec![failed, auditor], &[fault(100, Action::Reject)], &profile)
+    };
+    assert_eq!(leak_after(ReleaseOutcome::Unknown), None);
+    assert_eq!(leak_after(ReleaseOutcome::Done), Some(Property::NoLeak));
 }
 
 #[test]
