@@ -70,7 +70,7 @@ fn a_long_prefix_hides_no_write() {
     let project =
         on_redis("", script, "[ $(r exists a:b:c:d:e:f:result:1 a:b:c:d:e:f:result:2) = 2 ]");
     project.expect(
-        "test shop --jobs 1 --first --runs 6",
+        "test shop --jobs 1 --first --faults crash --runs 6",
         1,
         &["steps: 4 in the work", "at SET a:b:c:d:e:f:done"],
     );
