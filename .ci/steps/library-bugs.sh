@@ -29,7 +29,8 @@ python3 scenarios/library-bugs/run.py --locklab "$PWD/target/release/locklab" --
 python3 scenarios/library-bugs/seeded/score.py --locklab target/release/locklab --work "$scratch/seeded" --runs 100 \
     renewed.gives-up-at-first-error renewed.trusts-two-leases renewed.error-skips-release fixed.only-first-name-tested \
     fixed.ignores-timeout connection.check-is-a-flag fair-semaphore.prunes-on-release quorum.one-error-fails-the-acquire \
-    fixed.second-entry-point-never-renews
+    fixed.second-entry-point-never-renews fixed.undeclared-reentry-is-not-counted fixed.cleanup-gets-then-deletes \
+    fixed.failed-start-is-never-repeated fixed.waits-for-a-message
 
 # A finding names the faulty line, survives a harmless change to the library, and passes once it is fixed.
 expect() {
@@ -53,7 +54,13 @@ echo '"stall, fault in acquire after SETNX" = "known"' > "$scratch/accepted.toml
 expect 1 'in acquire after GETSET' test scenarios/library-bugs/teamlock --option variant=rewrite \
     --accept "$scratch/accepted.toml" --runs 50 --jobs 1 --time 10m --out "$scratch"
 
+# Waiters that miss an expiry and an early release have two bugs, and neither is a deadlock.
+expect 1 'Found 2 bugs' test "$scratch/seeded/fixed.waits-for-a-message" --runs 70 --jobs 1 --time 10m --out "$scratch"
+grep -q 'BUG no-lost-wakeup.*(after an expiry)' "$scratch/output"
+grep -q 'BUG no-lost-wakeup.*(after a release)' "$scratch/output"
+grep -q 'no-deadlock  *held' "$scratch/output"
+
 # A wrong declaration of the second entry point stops the test.
 adapter=$scratch/seeded/fixed.second-entry-point-never-renews
 sed --in-place 's/renews = notifies = True/reentrant = &/' "$adapter/renewed.py"
-expect 2 'reentrant as declared, with the entry point .renewed' test "$adapter" --runs 20 --jobs 1 --time 10m --out "$scratch"
+expect 2 'reentrant if and only if declared, with the entry point' test "$adapter" --runs 20 --jobs 1 --time 10m --out "$scratch"

@@ -214,9 +214,16 @@ impl Client {
             "token-too-early" => self.ask("take tokens - 0"),
             _ => None,
         };
-        let until = Instant::now() + Duration::from_millis(wait);
+        let began = Instant::now();
+        let until = began + Duration::from_millis(wait);
         loop {
             let asked = Instant::now();
+            let waited = if self.mistake == "lease-runs-while-waiting" {
+                asked - began
+            } else {
+                Duration::ZERO
+            };
+            let lease = lease.saturating_sub(waited.as_millis() as u64);
             match self.ask(&format!("take {lock} {} {lease}", self.me)).as_deref() {
                 Some("no") if Instant::now() < until => {
                     std::thread::sleep(Duration::from_millis(if self.mistake == "spins" {

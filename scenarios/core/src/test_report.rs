@@ -12,7 +12,7 @@ pub use cause::Cause;
 #[doc(hidden)]
 pub use harm::Harm;
 #[doc(hidden)]
-pub use signatures::BRIEF_OVERLAP;
+pub use signatures::{AFTER_EXPIRY, AFTER_RELEASE, BRIEF_OVERLAP, WITHOUT_RELEASE};
 
 use serde::{Deserialize, Serialize};
 use std::fmt;

@@ -20,6 +20,8 @@
 //! lease five times as long, where a library's fixed delays no longer matter.
 
 mod adapter_checks;
+mod ageing;
+mod aims;
 mod artifact;
 mod blame;
 mod boundaries;
@@ -31,6 +33,7 @@ pub(crate) mod conformance;
 mod deadlines;
 mod driver;
 mod enumeration;
+mod experiments;
 mod failover;
 mod finding;
 mod follow_up;
@@ -42,6 +45,7 @@ mod plan;
 mod preparation;
 mod profile;
 mod progress;
+mod races;
 mod rejections;
 mod repetitions;
 mod replies;
@@ -54,6 +58,7 @@ mod simplify;
 mod sources;
 mod story;
 mod suite;
+mod together;
 mod workload;
 
 pub use crate::campaign::TestOptions;

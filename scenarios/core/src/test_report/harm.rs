@@ -61,9 +61,10 @@ impl TestFinding {
         self.story.extend((!self.harms().contains(&harm)).then_some(line));
     }
 
-    /// Its id and its harms, such as `no-leak-crash (the lock stays taken)`.
+    /// Its id, the event that a waiter missed and its harms, such as `no-leak-crash (the lock stays taken)`.
     pub fn title(&self) -> String {
-        match Vec::from_iter(self.harms().into_iter().map(Harm::name)).join("; ") {
+        let harms = self.harms().into_iter().map(Harm::name);
+        match Vec::from_iter(self.missed_event().into_iter().chain(harms)).join("; ") {
             harms if harms.is_empty() => self.id(),
             harms => format!("{} ({harms})", self.id()),
         }

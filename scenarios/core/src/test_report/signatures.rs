@@ -12,6 +12,15 @@ use super::{StoryLine, StoryLineKind, TestFinding};
 /// accepts it too.
 pub const BRIEF_OVERLAP: &str = "brief overlap";
 
+/// The last part of the signature of a waiter that has missed a release.
+pub const AFTER_RELEASE: &str = "after a release";
+/// The same for the end of a lease.
+pub const AFTER_EXPIRY: &str = "after an expiry";
+/// The same for any other end of a lock.
+pub const WITHOUT_RELEASE: &str = "without a release";
+
+const MISSED_EVENTS: [&str; 3] = [AFTER_RELEASE, AFTER_EXPIRY, WITHOUT_RELEASE];
+
 const PREFIX: &str = "signature: ";
 const LOOSE: &str = "; or any part of: ";
 
@@ -27,7 +36,10 @@ impl<'a> Signature<'a> {
 
     fn is_accepted_by(self, name: &str) -> bool {
         let has = |all: &str| name.split(", ").all(|part| all.split(", ").any(|it| it == part));
-        self.0 == name || self.0 == format!("{name}, {BRIEF_OVERLAP}") || self.1.is_some_and(has)
+        let mut endings = MISSED_EVENTS.into_iter().chain([BRIEF_OVERLAP]);
+        self.0 == name
+            || endings.any(|ending| self.0 == format!("{name}, {ending}"))
+            || self.1.is_some_and(has)
     }
 }
 
@@ -35,6 +47,12 @@ impl<'a> Signature<'a> {
 impl TestFinding {
     fn all_signatures(&self) -> impl Iterator<Item = Signature<'_>> {
         self.story.iter().filter_map(Signature::of)
+    }
+
+    /// The event that a waiter has missed in its story, if it is a lost wake-up.
+    pub(super) fn missed_event(&self) -> Option<&'static str> {
+        let Signature(name, _) = self.all_signatures().next()?;
+        MISSED_EVENTS.into_iter().find(|event| name.ends_with(event))
     }
 
     /// Adds a signature. For a random case, `traits` lists all its conditions.
@@ -122,6 +140,14 @@ pub(super) mod tests {
         let (long, brief) = ("loss-reported", "loss-reported, brief overlap");
         assert!(finding(&[(brief, None)]).accepted_by(&[long]).is_some());
         assert!(finding(&[(long, Some(long))]).accepted_by(&[brief]).is_none());
+    }
+
+    #[test]
+    fn a_missed_event_is_in_the_title_and_may_be_omitted_when_accepting() {
+        let missed = finding(&[("stall, fault in hold, after an expiry", None)]);
+        assert_eq!(missed.title(), "no-leak-crash (after an expiry)");
+        assert!(missed.accepted_by(&["stall, fault in hold"]).is_some());
+        assert!(missed.accepted_by(&["stall, fault in hold, after a release"]).is_none());
     }
 
     #[test]

@@ -4,7 +4,6 @@ use super::adapter_checks;
 use super::case::{Action, Case, Trigger};
 use super::checker::Violation;
 use super::confirm::confirm;
-use super::finding::finding;
 use super::follow_up::{nearby, without_excuses};
 use super::runner::{Run, Runner, Subject};
 use super::scenario_file;
@@ -74,8 +73,8 @@ fn hash(run: &Run) -> String {
     format!("{:016x}", run.history.hash)
 }
 
-fn signed(run: &Run, bug: &Violation) -> TestFinding {
-    let mut finding = finding(run, bug);
+fn signed(runner: &Runner<'_>, run: &Run, bug: &Violation) -> TestFinding {
+    let mut finding = runner.finding(run, bug);
     Signature::of(run, bug).sign(&mut finding, false);
     finding
 }
@@ -193,7 +192,7 @@ impl TestArtifact {
             })?;
         }
         // The checker needs to know the adapter's habits, as it did in the test.
-        adapter_checks::run(&mut runner, self.test_lease())?;
+        adapter_checks::learn_habits(&mut runner)?;
         let run = runner.run(self.case.clone())?;
         Ok((runner, run))
     }
@@ -250,10 +249,8 @@ impl TestArtifact {
         let bug = run.verdict.bug();
         let story =
             bug.or(limit).map_or_else(|| story(&run, run.history.end), |it| story_of(&run, it));
-        Ok((
-            Replay { finding: bug.map(|bug| signed(&run, bug)), story, is_exercised, is_identical },
-            notes,
-        ))
+        let finding = bug.map(|bug| signed(&runner, &run, bug));
+        Ok((Replay { finding, story, is_exercised, is_identical }, notes))
     }
 
     /// Looks for the bug in the variants and in nearby cases, after the recorded case has passed.
@@ -360,7 +357,7 @@ impl TestArtifact {
         }));
         let story = bug.map_or_else(|| story(&run, run.history.end), |it| story_of(&run, it));
         let (finding, is_exercised) =
-            (bug.map(|it| finding(&run, it)), is_confirmed && injected >= planned);
+            (bug.map(|it| runner.finding(&run, it)), is_confirmed && injected >= planned);
         Ok((Replay { finding, story, is_exercised, is_identical: false }, notes))
     }
 

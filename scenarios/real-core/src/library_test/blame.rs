@@ -1,12 +1,18 @@
-//! Decides whether a violation follows from a former holder's release, or from skewed wall clocks.
+//! Guesses whether a violation follows from a former holder's release, or from skewed wall clocks.
 
 use super::case::{Action, BRIEF};
 use super::checker::Violation;
-use super::history::{CallKind, Disturbance, History, Message, Outcome, Record};
+use super::history::{CallKind, Disturbance, History, Message, Outcome, Record, Suspect};
 use crate::line_protocol::ReleaseOutcome;
 use crate::virtual_time::wire::CONTROL;
 use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::{Harm, Property};
+
+/// What a violation is blamed on. Only an experiment can tell whether it did the harm.
+pub(super) fn suspects(history: &History, violation: &Violation) -> impl Iterator<Item = Suspect> {
+    let release = suspect_release(history, violation).map(|(.., suspect)| suspect);
+    violation.suspect.into_iter().chain(release)
+}
 
 /// The request with which one client's release reached the servers while another held the lock, if
 /// the violation is a harm that this could have done.
@@ -14,6 +20,13 @@ pub(super) fn late_release<'a>(
     history: &'a History,
     violation: &Violation,
 ) -> Option<(Time, &'a Message)> {
+    suspect_release(history, violation).map(|(at, request, _)| (at, request))
+}
+
+fn suspect_release<'a>(
+    history: &'a History,
+    violation: &Violation,
+) -> Option<(Time, &'a Message, Suspect)> {
     use Property::{HolderKeepsLock, MutualExclusion, OwnerIsolation, UsableGrant};
     matches!(
         violation.rule(),
@@ -32,12 +45,14 @@ pub(super) fn late_release<'a>(
         let has_ended = holder.calls_of(CallKind::Release).any(|it| {
             it.asked < violation.at && it.outcome == Outcome::Released(ReleaseOutcome::Done)
         });
-        let requests = history
-            .requests(former.client, (holder.granted().filter(|_| !has_ended)?, violation.at));
-        requests.filter(|(_, it)| sent.contains(&it.sent) && it.text != CONTROL).last()
+        let granted = holder.granted().filter(|_| !has_ended)?;
+        let requests = history.requests(former.client, (granted, violation.at));
+        let (at, request) =
+            requests.filter(|(_, it)| sent.contains(&it.sent) && it.text != CONTROL).last()?;
+        Some((at, request, history.suspect(former, Some(release), granted)?))
     });
-    let late = late.filter(|(at, it)| !has_other_cause(history, violation, (it.client, *at)));
-    late.max_by_key(|(at, _)| *at)
+    let late = late.filter(|(at, it, _)| !has_other_cause(history, violation, (it.client, *at)));
+    late.max_by_key(|(at, ..)| *at)
 }
 
 /// True if the harm needs a fault, and none can have taken the lock from this client except through a

@@ -2,6 +2,7 @@
 
 pub(super) use crate::campaign::fault::{Action, BRIEF, Links, Server, Ticks};
 
+use super::experiments::Control;
 use super::profile::Profile;
 use crate::campaign::workload;
 use crate::line_protocol::v2::Mode;
@@ -51,6 +52,8 @@ pub(super) struct Case {
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) quiet: Ticks,
     pub(super) sessions: Vec<Session>,
+    #[serde(skip)]
+    pub(super) control: Control,
 }
 
 /// The state of the clients at the start of a case.
@@ -129,6 +132,8 @@ pub(super) enum Phase {
     Acquire,
     Hold,
     Release,
+    /// The first start of the session's client, in a case that starts cold.
+    Init,
 }
 
 /// A point in a phase. Messages are those of the session's client, counted from 1.
@@ -208,6 +213,7 @@ impl Case {
             start: Start::Snapshot,
             quiet: 0,
             sessions,
+            control: Control::default(),
         }
     }
 
@@ -269,6 +275,10 @@ impl Case {
         let has_wrong_percent = |fault: &Fault| !fault.action.has_valid_percentage();
         let lacks_request =
             |it: &Fault| it.action == Action::Reject && !matches!(it.trigger, Trigger::Request(_));
+        let is_misplaced = |fault: &Fault| {
+            let is_possible = fault.trigger == Trigger::After(0) && fault.action.server().is_some();
+            fault.phase == Phase::Init && !is_possible
+        };
         let has_own_names = self.locks().len() > LOCKS.len();
         let problems = [
             (
@@ -282,6 +292,10 @@ impl Case {
             (self.faults().any(has_wrong_percent), "a `percent` is out of range"),
             (any(&|it| it.client >= profile.contenders()), "it has too many clients"),
             (self.faults().any(lacks_server), "it needs more servers"),
+            (
+                self.faults().any(is_misplaced),
+                "a fault during `init` must affect a server, and needs `after = \"0s\"`",
+            ),
             (any(&|it| it.holder >= MAX_HOLDERS), "it has too many holders"),
             (has_own_names && self.start == Start::Snapshot, "`lock` needs `\"start\": \"warm\"`"),
             (any(&|it| it.holder > 0) && !features.concurrent, "it needs `concurrent`"),

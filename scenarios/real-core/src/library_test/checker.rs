@@ -5,6 +5,7 @@
 
 mod calls;
 mod claims;
+mod freeing;
 mod holds;
 mod liveness;
 mod ownership;
@@ -17,10 +18,11 @@ mod stalls;
 mod tests;
 mod traffic;
 
+pub(super) use freeing::{Freed, Freeing};
 pub(super) use reference::{DRIFT_PERCENT, TRANSIENT, TRANSIENT_GAP, USABLE_LEASE};
 
 use super::case::Ticks;
-use super::history::{Disturbance, History, Origin, Record};
+use super::history::{Disturbance, History, Origin, Record, Suspect};
 use super::profile::Profile;
 use holds::Hold;
 use locklab_protocols::time::Time;
@@ -125,6 +127,10 @@ pub(super) struct Violation {
     pub(super) excusing_fault: Option<Origin>,
     /// True if a library's fixed delays could explain it when the lease is short.
     pub(super) depends_on_timing: bool,
+    /// The call or the requests that its summary blames.
+    pub(super) suspect: Option<Suspect>,
+    /// For a stall, the event that freed the lock.
+    pub(super) freeing: Option<Freeing>,
 }
 
 /// The result of checking one history.
@@ -164,6 +170,8 @@ impl Violation {
             rank: Rank::Cause,
             harm: None,
             depends_on_timing: true,
+            suspect: None,
+            freeing: None,
         }
     }
 
@@ -174,6 +182,15 @@ impl Violation {
     /// What makes two violations the same kind.
     pub(super) fn rule(&self) -> (Property, Option<Cause>) {
         (self.property, self.cause)
+    }
+
+    /// For a lost wake-up, the event that the waiter missed.
+    pub(super) fn missed(&self) -> Option<&Freeing> {
+        self.freeing.as_ref().filter(|_| self.property == Property::NoLostWakeup)
+    }
+
+    fn blaming(self, suspect: Suspect) -> Self {
+        Self { suspect: Some(suspect), ..self }
     }
 
     fn ranked(self, rank: Rank) -> Self {

@@ -1,6 +1,7 @@
 //! Runs one case in an environment and records its history.
 
 mod calls;
+mod control;
 mod epilogue;
 mod faults;
 mod rechecks;
@@ -55,6 +56,8 @@ struct Driver<'a> {
     leader: Option<ServerId>,
     /// The faults that an election has triggered.
     elected: BTreeSet<(usize, usize)>,
+    /// The clients whose requests a control run has begun to drop.
+    silenced: BTreeSet<usize>,
     history: History,
     last_id: u64,
 }
@@ -110,6 +113,7 @@ pub(super) fn run(
         lives: vec![life; profile.clients()],
         timers: Vec::new(),
         elected: BTreeSet::new(),
+        silenced: BTreeSet::new(),
         history: History {
             lease: case.lease(),
             patience: case.patience,
@@ -131,6 +135,10 @@ pub(super) fn run(
     let ended = driver.finish_sessions().and_then(|()| driver.run_epilogue());
     if !driver.history.is_cut_short {
         ended?;
+    }
+    if let Some(failed) = case.control.retries {
+        // The attempts before an error still count.
+        let _ended_early = driver.retry(failed);
     }
     driver.history.effective_faults += driver.effective_faults();
     driver.history.rejectable = driver.environment.rejectable_requests();
@@ -205,6 +213,7 @@ impl Driver<'_> {
         if locklab_sim::runs_are_stopped() || self.setup.stop.load(Ordering::Relaxed) {
             return Err(RealError::Stopped);
         }
+        let deadline = self.control_until(deadline)?;
         let (mut notices, mut caught) = (Vec::new(), Vec::new());
         self.environment.wait(deadline, &mut notices)?;
         for notice in notices {

@@ -4,7 +4,7 @@ use super::boundaries::{self, Baseline};
 use super::case::{Case, Start};
 use super::history::History;
 use super::profile::Profile;
-use super::{failover, neighbours, pairs, repetitions, sequences, suite};
+use super::{ageing, failover, neighbours, pairs, repetitions, sequences, suite, together};
 use crate::line_protocol::v2::Mode;
 use std::time::Duration;
 
@@ -13,6 +13,9 @@ const FAULT_FREE_FIRST: usize = 8;
 
 /// How many standard cases are repeated with new clients, if those of the snapshot are well used.
 const FIRST_USE_CASES: usize = 3;
+
+/// That case costs as much as dozens of others, so every other kind comes first.
+const AGEING_POSITION: usize = 50;
 
 pub(super) fn cases(
     profile: &Profile,
@@ -46,12 +49,15 @@ pub(super) fn cases(
         (1, repetitions::cases(profile, lease, baselines)),
         (1, at_deadlines),
         (1, super::rejections::enumerated(baselines)),
+        (1, together::cases(profile, lease)),
         (1, neighbours::cases(profile, lease, baselines)),
         (1, pairs::in_calls(profile, lease, baselines)),
         (2, failover::single_faults(profile, lease)),
         (3, as_reader.collect()),
         (1, shared.map(|case| Case { shared: true, ..case.clone() }).collect()),
     ]));
+    let position = AGEING_POSITION.min(first.len());
+    first.splice(position..position, ageing::case(profile, baselines));
     first
 }
 

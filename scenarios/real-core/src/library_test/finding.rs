@@ -2,14 +2,19 @@
 
 use super::blame::late_release;
 use super::checker::Violation;
+use super::history::Aftermath;
 use super::runner::Run;
 use super::signature::Signature;
 use super::story::{sharing, story_of};
 use crate::campaign::story;
-use locklab_scenarios_core::test_report::{Cause, TestFinding};
+use locklab_scenarios_core::test_report::{Cause, Harm, TestFinding};
 
-/// Describes a violation of a run.
-pub(super) fn finding(run: &Run, violation: &Violation) -> TestFinding {
+/// Describes a violation of a run, and what became of a lock or a client that seemed stuck.
+pub(super) fn finding(
+    run: &Run,
+    violation: &Violation,
+    aftermath: Option<Aftermath>,
+) -> TestFinding {
     let summary = match Signature::of(run, violation).cause() {
         Some(cause @ Cause::NamesIndependent) => {
             let names = Vec::from_iter(run.case.contended_locks()).join(" and ");
@@ -30,16 +35,25 @@ pub(super) fn finding(run: &Run, violation: &Violation) -> TestFinding {
             request.text
         )
     });
-    let summary =
-        release.into_iter().chain(sharing(run)).fold(summary, |all, it| format!("{all}; {it}"));
+    let later = aftermath.map(|Aftermath { failed, succeeded }| match succeeded {
+        Some(at) => format!(
+            "a new attempt failed at {failed} and succeeded at {at}, but a recovery may take only {:?}",
+            run.history.recovery()
+        ),
+        None => format!("a new attempt still failed at {failed}"),
+    });
+    let remarks = release.into_iter().chain(sharing(run)).chain(later);
+    let summary = remarks.fold(summary, |all, it| format!("{all}; {it}"));
+    let has_healed = aftermath.is_some_and(|it| it.succeeded.is_some());
+    let harm_of = |it: &Violation| it.harm.filter(|harm| *harm != Harm::StaysTaken || !has_healed);
     let faults = run.history.injected().map(|fault| fault.action);
     let mut finding =
         story::finding((violation.property, summary), faults, story_of(run, violation));
-    violation.harm.into_iter().for_each(|harm| finding.add_harm(harm, None));
+    harm_of(violation).into_iter().for_each(|harm| finding.add_harm(harm, None));
     // The violation that explains a bug best need not be its worst consequence.
     for other in run.verdict.violations.iter().filter(|it| it.excuse.or(violation.excuse).is_none())
     {
-        other.harm.into_iter().for_each(|harm| finding.add_harm(harm, Some(&other.summary)));
+        harm_of(other).into_iter().for_each(|harm| finding.add_harm(harm, Some(&other.summary)));
     }
     TestFinding { lease_ms: run.case.lease_ms, ..finding }
 }

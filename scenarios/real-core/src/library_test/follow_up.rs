@@ -36,20 +36,6 @@ pub(super) fn without_excuses(Run { case, verdict, .. }: &Run) -> Vec<Case> {
     origins.into_iter().filter_map(without).collect()
 }
 
-/// The case with each delayed release cut off until the other sessions have ended.
-pub(super) fn without_late_releases(case: &Case) -> Case {
-    let mut case = case.clone();
-    let end = case.sessions.iter().map(|session| session.start + session.hold).max().unwrap_or(0);
-    for fault in case.sessions.iter_mut().flat_map(|session| &mut session.faults) {
-        if let (Phase::Release, Action::Pause(ticks) | Action::Delay(ticks)) =
-            (fault.phase, fault.action)
-        {
-            fault.action = Action::Cut(ticks + end);
-        }
-    }
-    case
-}
-
 /// Versions of a case whose faults are small enough for every lock to tolerate.
 pub(super) fn within_tolerances(case: &Case) -> Vec<Case> {
     let mut all = Vec::new();

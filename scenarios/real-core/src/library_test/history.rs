@@ -1,6 +1,9 @@
 //! The record of one run: calls and their outcomes, faults, and the traffic on the wire.
 
+mod experiments;
 mod faults;
+
+pub(super) use experiments::{Aftermath, Suspect};
 
 use super::case::{Action, LEASE, Phase, Ticks};
 use crate::line_protocol::ReleaseOutcome;
@@ -47,6 +50,9 @@ pub(super) struct History {
     pub(super) stays_taken: bool,
     /// True if the run was ended at a bug, to save its cost.
     pub(super) is_cut_short: bool,
+    /// The suspects that an experiment has cleared.
+    pub(super) acquitted: Vec<Suspect>,
+    pub(super) aftermath: Option<Aftermath>,
     pub(super) end: Time,
     pub(super) hash: u64,
     /// A deterministic measure of the work that the run cost.
@@ -197,16 +203,20 @@ pub(super) struct Message {
     pub(super) text: String,
 }
 
+/// A hash of a message that owner ids, timestamps and sequence numbers do not change.
+pub(super) fn shape(text: &str, is_request: bool) -> u64 {
+    // A script is named by its hash, which follows the command.
+    let is_id = |(place, word): &(usize, &str)| {
+        let is_script = is_request && *place == 1 && word.len() == 40;
+        word.len() > 2 && word.contains(|it: char| it.is_ascii_digit()) && !is_script
+    };
+    let words = text.split(' ').enumerate().filter(|it| !is_id(it));
+    StableHasher::hash_of(&words.map(|(_, word)| word).take(6).collect::<Vec<_>>())
+}
+
 impl Message {
-    /// A hash that owner ids, timestamps and sequence numbers do not change.
     pub(super) fn shape(&self) -> u64 {
-        // A script is named by its hash, which follows the command.
-        let is_id = |(place, word): &(usize, &str)| {
-            let is_script = self.is_request && *place == 1 && word.len() == 40;
-            word.len() > 2 && word.contains(|it: char| it.is_ascii_digit()) && !is_script
-        };
-        let words = self.text.split(' ').enumerate().filter(|it| !is_id(it));
-        StableHasher::hash_of(&words.map(|(_, word)| word).take(6).collect::<Vec<_>>())
+        shape(&self.text, self.is_request)
     }
 
     /// True if it contains this lock's name as a word.
@@ -224,6 +234,11 @@ pub(super) fn error_shape(error: &str) -> u64 {
 impl History {
     pub(super) fn ticks(&self, ticks: Ticks) -> Duration {
         self.lease * ticks / LEASE
+    }
+
+    /// The last tick that has begun by this time.
+    pub(super) fn in_ticks(&self, at: Time) -> Ticks {
+        (at.since(Time::ZERO) * LEASE).div_duration_f64(self.lease) as Ticks
     }
 
     pub(super) fn messages(&self) -> impl Iterator<Item = (Time, &Message)> {

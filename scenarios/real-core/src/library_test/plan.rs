@@ -5,6 +5,7 @@ use super::boundaries::Baseline;
 use super::case::{Case, Trigger};
 use super::history::History;
 use super::profile::Profile;
+use super::races::Races;
 use super::runner::{Runner, Subject};
 use super::search::{Search, Twist};
 use super::workload::{Library, Purpose};
@@ -88,17 +89,17 @@ fn plan<'a>(
     report: &mut TestReport,
 ) -> Result<Option<Plan<Runner<'a>, Library>>, RealError> {
     let lease = runner.profile.lease;
-    let (checks, mut standard) = adapter_checks::run(runner, lease)?;
+    let (checks, failed) = adapter_checks::run(runner)?;
     (report.adapter_checks, report.declares) = (checks, runner.profile.describe());
     if report.adapter_checks.iter().any(|check| check.is_fatal) {
         return Ok(None);
     }
     let suite = suite::cases(&runner.profile, lease);
-    standard.extend(suite.clone());
+    let mut standard = [failed.early, suite.clone(), failed.late].concat();
     if !runner.is_deterministic() {
         standard.retain(|case| case.faults().all(|it| matches!(it.trigger, Trigger::After(_))));
         let jobs = standard.into_iter().map(|case| Source::Standard.job(case)).collect();
-        let workload = Library::new(runner.profile.clone(), None);
+        let workload = Library::new(runner.profile.clone(), None, Races::default());
         return Ok(Some(Plan { workload, jobs, first: None, claim: None }));
     }
     if runner.profile.elects {
@@ -128,7 +129,9 @@ fn plan<'a>(
     let twists = Twist::all(&profile, varies_lease);
     let search = Search::new((options.seed, options.shard.0), suite, twists);
     let claim = claim.map(|claim| claim + " from acquire to release");
-    Ok(Some(Plan { workload: Library::new(profile, Some(search)), jobs, first: None, claim }))
+    let races = Races::after(baselines.iter().map(|(_, history)| history));
+    let workload = Library::new(profile, Some(search), races);
+    Ok(Some(Plan { workload, jobs, first: None, claim }))
 }
 
 /// Runs the fault-free cases whose messages get faults. One that fails joins the `standard` cases.

@@ -1,12 +1,14 @@
 //! Runs cases on the library under test, and checks their histories.
 
+use super::aims::aimed_like;
 use super::artifact::TestArtifact;
 use super::case::{Case, LOCKS, Start};
 use super::checker::{Verdict, Violation, check};
 use super::confirm::{confirm, recurrence, same_harm_with_fewer_faults};
 use super::driver::{self, Setup, initialise, warm_up};
+use super::experiments::{aftermath, verify_blame};
 use super::finding::finding;
-use super::history::History;
+use super::history::{Aftermath, History};
 use super::names::controls;
 use super::preparation::{JVM_USES, WarmUp};
 use super::profile::Profile;
@@ -21,6 +23,8 @@ use crate::wall_clock::WallClockLibrary;
 use crate::{Adapter, RealError, VirtualLibrary};
 use locklab_host::environment::Environment;
 use locklab_scenarios_core::test_report::TestFinding;
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -49,6 +53,8 @@ pub(super) struct Runner<'a> {
     subject: Subject<'a>,
     pub(super) profile: Profile,
     adapter: Arc<Adapter>,
+    /// What has followed each run that was continued, by its hash.
+    aftermaths: RefCell<BTreeMap<u64, Aftermath>>,
 }
 
 impl<'a> Subject<'a> {
@@ -137,7 +143,8 @@ impl<'a> Subject<'a> {
 impl<'a> Runner<'a> {
     /// The programs are started on first use.
     pub(super) fn new(subject: Subject<'a>, profile: Profile) -> Self {
-        Self { subject, profile, adapter: subject.adapter().clone().into() }
+        let adapter = subject.adapter().clone().into();
+        Self { subject, profile, adapter, aftermaths: RefCell::default() }
     }
 
     /// A runner of the same library with another profile.
@@ -162,6 +169,28 @@ impl<'a> Runner<'a> {
         library
             .run_fresh(conditions, move |it| run_fresh(it, (&adapter, &NEVER), &profile, &case))
             .ok()
+    }
+
+    /// Runs and checks a case, without testing what the checker blames.
+    pub(super) fn execute(&self, case: Case) -> Result<Run, RealError> {
+        let profile = self.profile.of(case.entry_point.as_deref());
+        let history = match self.subject {
+            Subject::Virtual(library) => self.simulate(library, &profile, &case)?,
+            Subject::WallClock(library) => library.run(profile.clients(), |environment| {
+                run_fresh(environment, (&library.adapter, &library.stop), &profile, &case)
+            })?,
+        };
+        Ok(Run { verdict: check(&history, &profile), case, history })
+    }
+
+    /// Describes a violation. If it seems to last for ever, its run is first continued.
+    pub(super) fn finding(&self, run: &Run, violation: &Violation) -> TestFinding {
+        let mut known = self.aftermaths.borrow_mut();
+        let hash = run.history.hash;
+        if workload::Runner::is_deterministic(self) && !known.contains_key(&hash) {
+            known.extend(aftermath(self, run, violation).map(|it| (hash, it)));
+        }
+        finding(run, violation, known.get(&hash).copied())
     }
 
     fn simulate(
@@ -204,14 +233,8 @@ impl workload::Runner for Runner<'_> {
     }
 
     fn run(&mut self, case: Case) -> Result<Run, RealError> {
-        let profile = self.profile.of(case.entry_point.as_deref());
-        let history = match self.subject {
-            Subject::Virtual(library) => self.simulate(library, &profile, &case)?,
-            Subject::WallClock(library) => library.run(profile.clients(), |environment| {
-                run_fresh(environment, (&library.adapter, &library.stop), &profile, &case)
-            })?,
-        };
-        Ok(Run { verdict: check(&history, &profile), case, history })
+        let run = self.execute(case)?;
+        if self.is_deterministic() { verify_blame(self, run) } else { Ok(run) }
     }
 
     fn summary(Run { case, history, .. }: &Run) -> Summary<'_, Case> {
@@ -236,11 +259,14 @@ impl workload::Runner for Runner<'_> {
     }
 
     fn reproduce(&mut self, case: Case, like: &Witness<Self>) -> Option<Witness<Self>> {
+        let witness = |run: &Run| {
+            let violation = recurrence(run, &like.violation)
+                .or_else(|| same_harm_with_fewer_faults(run, (like.case(), &like.violation)))
+                .filter(|it| it.rank <= like.violation.rank)?;
+            Some(Witness { run: run.clone(), violation: violation.clone() })
+        };
         let run = self.run(case).ok()?;
-        let violation = recurrence(&run, &like.violation)
-            .or_else(|| same_harm_with_fewer_faults(&run, (like.case(), &like.violation)))?
-            .clone();
-        (violation.rank <= like.violation.rank).then_some(Witness { run, violation })
+        witness(&run).or_else(|| witness(&self.run(aimed_like(&run, &like.run)?).ok()?))
     }
 
     fn simpler(&self, case: &Case) -> Vec<Case> {
@@ -254,7 +280,7 @@ impl workload::Runner for Runner<'_> {
     fn describe(&self, Witness { run, violation }: &Witness<Self>) -> (TestFinding, TestArtifact) {
         let artifact =
             TestArtifact::new(self.subject.adapter(), self.profile.lease, run, violation);
-        (finding(run, violation), artifact)
+        (self.finding(run, violation), artifact)
     }
 
     /// The story keeps the longer faults, because the shortest ones understate an overlap.

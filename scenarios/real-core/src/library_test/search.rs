@@ -11,7 +11,7 @@ mod twists;
 
 pub(super) use twists::Twist;
 
-use super::case::{Case, LEASE, Start};
+use super::case::{Case, LEASE, Phase, Start};
 use super::history::{Entry, History, Outcome, error_shape};
 use super::profile::Profile;
 use super::runner::Run;
@@ -72,7 +72,9 @@ impl Search {
         }
         let is_small = case.sessions.len() <= MAX_CORPUS_SESSIONS
             && case.sessions.iter().all(|session| session.hold <= MAX_CORPUS_HOLD);
-        if self.behaviours.len() > known && is_small {
+        // Few other faults are possible before a client has started.
+        let is_mutable = is_small && case.faults().all(|fault| fault.phase != Phase::Init);
+        if self.behaviours.len() > known && is_mutable {
             if self.corpus.len() == MAX_CORPUS {
                 self.corpus.swap_remove(self.rng.below(MAX_CORPUS as u64) as usize);
             }

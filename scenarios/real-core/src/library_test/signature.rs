@@ -2,13 +2,14 @@
 //!
 //! Two violations are taken to have one cause if they break the same rule and need a fault in the
 //! same phase, if they follow from a call that was interrupted after the same request, or if both
-//! follow from a wrong clock, a late release or a waiter that oversleeps. Two leaks also have one cause
-//! if a call failed after the same request, whichever fault made it fail. That is a guess, so a case
-//! that differs in its rule or its request is kept as a variant of the finding.
+//! follow from a wrong clock or a late release. Waiters that oversleep have one cause if they missed the
+//! same kind of event. Two leaks have one cause if a call failed after the same request, whichever fault
+//! made it fail. That is a guess, so a case that differs in its rule or its request is kept as a variant
+//! of the finding.
 
 use super::blame::{is_due_to_skew, is_undisturbed, late_release};
 use super::case::{Action, BRIEF, Phase, Start};
-use super::checker::Violation;
+use super::checker::{Freed, Violation};
 use super::confirm::is_stall;
 use super::history::{Disturbance, History, Message, Origin, Outcome, Record, Role};
 use super::runner::Run;
@@ -49,9 +50,9 @@ pub(super) struct Signature {
     commands: BTreeSet<(Phase, String)>,
     /// For a lock that stays taken, the last requests of the calls that did not finish.
     leftovers: BTreeSet<u64>,
-    /// True for a stall that a new attempt ends. The flaw is then in how the library waits, whichever
-    /// fault freed the lock.
-    oversleeps: bool,
+    /// For a stall that a new attempt ends, what had freed the lock. The flaw is then in how the
+    /// library waits for that, whichever fault led to it.
+    overslept: Option<Freed>,
 }
 
 fn site<'a>(history: &'a History, fault: &Disturbance) -> Option<&'a Message> {
@@ -114,6 +115,12 @@ impl Signature {
         traits.extend(
             release.filter(|(_, it)| is_undisturbed(&run.history, it)).map(|_| ORDINARY_RELEASE),
         );
+        traits.extend(violation.missed().map(|it| it.how.name()));
+        let oversleeps = is_stall(violation.property)
+            && matches!(violation.cause, None | Some(Cause::WakesPromptly | Cause::StallBounded))
+            && !run.history.stays_taken
+            && !run.history.is_cut_short;
+        let freed = violation.freeing.as_ref().map_or(Freed::Otherwise, |it| it.how);
         let is_foreign = is_release || violation.property == Property::OwnerIsolation;
         let faults = run.history.disturbances.iter().filter(|it| it.from <= violation.evident_at);
         let faults = faults.filter(|it| it.origin != Origin::Repair);
@@ -146,13 +153,7 @@ impl Signature {
                 Some(Harm::StaysTaken) => leftovers(&run.history, violation),
                 _ => BTreeSet::new(),
             },
-            oversleeps: is_stall(violation.property)
-                && matches!(
-                    violation.cause,
-                    None | Some(Cause::WakesPromptly | Cause::StallBounded)
-                )
-                && !run.history.stays_taken
-                && !run.history.is_cut_short,
+            overslept: oversleeps.then_some(freed),
             traits,
             conditions: phases.chain(others).collect(),
             commands: commands.collect(),
@@ -201,6 +202,7 @@ impl Signature {
     /// Tells its finding from another one with the same rule and the same kinds of fault.
     fn qualifier(&self) -> &'static str {
         match self.conditions.last() {
+            _ if self.overslept.is_some_and(Freed::is_release) => "after-release",
             Some(Condition::ByRelease) => "by-release",
             Some(Condition::ByRenewal) => "by-renewal",
             Some(Condition::FaultIn(Phase::Acquire)) => "in-acquire",
@@ -226,6 +228,9 @@ impl Signature {
 
 impl findings::Cause for Signature {
     fn explains(&self, other: &Self) -> bool {
+        if let (Some(own), Some(other)) = (self.overslept, other.overslept) {
+            return own == Freed::PlainRelease || own.is_release() == other.is_release();
+        }
         let are_plain =
             [self, other].iter().all(|it| matches!(it.rule.1, None | Some(Cause::WakesPromptly)));
         // Who happens to be waiting decides how the same leftover is described.
@@ -240,7 +245,6 @@ impl findings::Cause for Signature {
             .any(|it| self.conditions.contains(it));
         (self.rule == other.rule || is_same_stall || is_same_site || is_same_cause)
             && self.conditions.is_subset(&other.conditions)
-            || self.oversleeps && other.oversleeps
             || !self.leftovers.is_empty() && self.leftovers.is_subset(&other.leftovers)
     }
 
@@ -282,9 +286,9 @@ mod tests {
 
     fn signature(property: Property, conditions: &[Condition]) -> Signature {
         let conditions = conditions.iter().copied().collect();
-        let (traits, sites, commands, leftovers, oversleeps) = Default::default();
+        let (traits, sites, commands, leftovers, overslept) = Default::default();
         let rule = (property, None);
-        Signature { rule, conditions, traits, sites, commands, leftovers, oversleeps }
+        Signature { rule, conditions, traits, sites, commands, leftovers, overslept }
     }
 
     #[test]
@@ -319,11 +323,15 @@ mod tests {
     }
 
     #[test]
-    fn a_waiter_that_oversleeps_is_one_bug_but_a_leak_is_another() {
+    fn waiters_that_miss_the_same_kind_of_event_have_one_bug() {
         let stall =
-            |phase, oversleeps| Signature { oversleeps, ..signature(NoLeak, &[FaultIn(phase)]) };
-        assert!(stall(Acquire, true).explains(&stall(Release, true)));
-        assert!(!stall(Acquire, true).explains(&stall(Release, false)));
+            |phase, overslept| Signature { overslept, ..signature(NoLeak, &[FaultIn(phase)]) };
+        let expiry = stall(Acquire, Some(Freed::Expiry));
+        assert!(expiry.explains(&stall(Release, Some(Freed::Otherwise))));
+        assert!(!expiry.explains(&stall(Release, None)));
+        assert!(!expiry.explains(&stall(Acquire, Some(Freed::Release))));
+        assert!(!stall(Acquire, Some(Freed::Release)).explains(&expiry));
+        assert!(stall(Release, Some(Freed::PlainRelease)).explains(&expiry));
     }
 
     #[test]

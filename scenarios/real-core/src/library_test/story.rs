@@ -99,6 +99,12 @@ pub(super) fn story_of(run: &Run, violation: &Violation) -> Vec<StoryLine> {
         let remark = StoryLine { at, node: String::new(), kind: StoryLineKind::Detail, text };
         lines.insert(index + 1, remark);
     }
+    if let Some(freeing) = violation.missed() {
+        let at = freeing.at.0;
+        let text = format!("(the waiter misses this: {})", freeing.event);
+        let remark = StoryLine { at, node: String::new(), kind: StoryLineKind::Detail, text };
+        lines.insert(lines.iter().take_while(|it| it.at <= at).count(), remark);
+    }
     lines
 }
 

@@ -4,6 +4,7 @@ use super::case::{Case, Start};
 use super::checker::{Assumption, DRIFT, Violation};
 use super::follow_up;
 use super::profile::Profile;
+use super::races::Races;
 use super::runner::{Run, Runner};
 use super::search::{Search, Twist, behaviours};
 use super::signature::Signature;
@@ -39,6 +40,7 @@ pub(super) struct Library {
     profile: Profile,
     /// `None` in wall-clock time.
     search: Option<Search>,
+    races: Races,
     /// The hashes of the cases that verify an excuse.
     verified: BTreeSet<u64>,
     /// The kinds of excused violation that have been followed up.
@@ -48,8 +50,8 @@ pub(super) struct Library {
 }
 
 impl Library {
-    pub(super) fn new(profile: Profile, search: Option<Search>) -> Self {
-        Self { profile, search, ..Self::default() }
+    pub(super) fn new(profile: Profile, search: Option<Search>, races: Races) -> Self {
+        Self { profile, search, races, ..Self::default() }
     }
 
     /// The lease of the cases that do not choose their own.
@@ -86,8 +88,14 @@ impl Library {
             }
             _ => (Source::FollowUp, purpose, Vec::new()),
         };
-        let others = others.into_iter().map(|case| Job { purpose, ..source.job(case) });
-        verifications.into_iter().map(|case| Source::Verification.job(case)).chain(others).collect()
+        // A race may show a new bug, whereas the other follow-ups only question a limit.
+        let others = others.into_iter().map(|case| Job { purpose, rank: 1, ..source.job(case) });
+        let may_race = self.search.is_some() && run.verdict.bug().is_none();
+        let races = if may_race { self.races.cases(run) } else { Vec::new() };
+        let verifications = verifications.into_iter().map(|case| Source::Verification.job(case));
+        let races =
+            races.into_iter().map(|(rank, case)| Job { rank, ..Source::FollowUp.job(case) });
+        verifications.chain(others).chain(races).collect()
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::Checker;
 use crate::library_test::case::{Action, BRIEF};
-use crate::library_test::history::{Call, CallKind, Disturbance, Outcome, Record};
+use crate::library_test::history::{Call, CallKind, Disturbance, Outcome, Record, Suspect};
 use locklab_protocols::time::Time;
 use std::time::Duration;
 
@@ -87,7 +87,7 @@ impl<'a> Checker<'a> {
     }
 
     /// Describes a former holder's release or extension that may have arrived during a hold.
-    pub(super) fn foreign_call(&self, hold: &Hold<'a>, at: Time) -> Option<String> {
+    pub(super) fn foreign_call(&self, hold: &Hold<'a>, at: Time) -> Option<(Suspect, String)> {
         let is_former = |other: &&Hold<'a>| {
             other.granted < hold.granted
                 && (other.until <= hold.granted && !self.faults(other, at).is_empty()
@@ -95,7 +95,7 @@ impl<'a> Checker<'a> {
         };
         let settled = hold.granted + self.history.ticks(BRIEF);
         self.holds.iter().filter(is_former).find_map(|Hold { record, .. }| {
-            let call = record.calls.iter().find(|call| {
+            let mut calls = record.calls.iter().filter(|call| {
                 let ended = call.answered.or(record.crashed).unwrap_or(at);
                 let faults = self.history.faults_of(record.client, ended);
                 let delays = faults.filter(|fault| matches!(fault.action, Action::Delay(_)));
@@ -103,8 +103,13 @@ impl<'a> Checker<'a> {
                     && call.asked <= at
                     && (call.asked > hold.granted
                         || delays.map(|delay| delay.to).fold(ended, Time::max) > settled)
-            })?;
-            Some(format!("after a {} by the former holder {}", call.kind.name(), record.name))
+            });
+            calls.find_map(|call| {
+                let suspect =
+                    self.history.suspect(record, Some(call), self.earliest_grant(hold))?;
+                let kind = call.kind.name();
+                Some((suspect, format!("after a {kind} by the former holder {}", record.name)))
+            })
         })
     }
 }

@@ -76,8 +76,8 @@ impl<'a> Checker<'a> {
             return (!is_release)
                 .then(|| doubt.excused_by(Some(Assumption::NoErrors.broken_by(fault))));
         }
-        if let Some(call) = self.foreign_call(hold, at) {
-            return Some(violation(Property::OwnerIsolation, &call));
+        if let Some((suspect, call)) = self.foreign_call(hold, at) {
+            return Some(violation(Property::OwnerIsolation, &call).blaming(suspect));
         }
         let is_fresh = age < self.history.ticks(BRIEF) && !is_release;
         let property = if is_fresh { Property::UsableGrant } else { Property::HolderKeepsLock };

@@ -5,7 +5,7 @@ use super::servers::victims;
 use super::{Checker, Rank, Verdict, Violation};
 use crate::library_test::case::BRIEF;
 use crate::library_test::driver::RECOVERY_PAUSES;
-use crate::library_test::history::{Outcome, Record, Role};
+use crate::library_test::history::{Outcome, Record, Role, error_shape};
 use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::{Cause, Property};
 
@@ -44,13 +44,25 @@ impl Checker<'_> {
         let is_rejected = !definite
             && (!record.also.is_empty()
                 || self.overlapping(record, period).iter().any(|it| it.client == record.client));
+        (!is_disturbed && !is_rejected).then_some(())?;
+        let Record { name, wait, .. } = record;
+        let error = call.error.as_deref();
+        let quote = error.and_then(|it| it.lines().next()).unwrap_or_default();
+        // The adapter checks have shown the errors with which the library reports a taken lock.
+        if !definite && error.is_some_and(|it| !self.profile.refusals.contains(&error_shape(it))) {
+            let summary = format!(
+                "{name}'s acquire failed after {took:.3?} of its {wait:.3?}, without any fault: {quote}"
+            );
+            let violation = Violation::new(Property::UsableGrant, at, summary);
+            return Some(violation.because(Cause::CallsSucceed).ranked(Rank::Symptom));
+        }
+        let quote = if quote.is_empty() { String::new() } else { format!(" ({quote})") };
         let summary = format!(
-            "{}'s acquire gave up after {took:.3?}, although it was to wait for {:.3?}; if the \
-             library cannot wait, declare `lacks = [\"waiting\"]`",
-            record.name, record.wait,
+            "{name}'s acquire gave up after {took:.3?}{quote}, although it was to wait for \
+             {wait:.3?}; if the library cannot wait, declare `lacks = [\"waiting\"]`"
         );
         let violation = Violation::new(Property::NoLostWakeup, at, summary);
-        (!self.profile.lacks_waiting && !is_disturbed && !is_rejected).then(|| Violation {
+        (!self.profile.lacks_waiting).then(|| Violation {
             traits: vec![GIVES_UP_EARLY],
             ..violation.because(Cause::ReturnsInTime).ranked(Rank::Minor)
         })

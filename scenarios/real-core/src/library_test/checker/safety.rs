@@ -41,9 +41,10 @@ impl<'a> Checker<'a> {
             && faults.iter().any(|fault| !self.was_served(victim, fault, at));
         if let Some(cause) = self.blame_servers(victim, at).filter(|_| !is_renewal_hit) {
             violation.cause = Some(cause);
-        } else if let Some(call) = self.foreign_call(victim, at) {
+        } else if let Some((suspect, call)) = self.foreign_call(victim, at) {
             violation.summary += &format!(", {call}");
             violation.property = Property::OwnerIsolation;
+            violation.suspect = Some(suspect);
         } else if is_renewal_hit && at >= since + self.history.lease / 2 {
             violation.summary +=
                 "; one transient fault ended the renewal, and the holder was not notified";

@@ -3,7 +3,9 @@
 use super::holds::Hold;
 use super::{Assumption, Checker, Excuse, Rank, Violation};
 use crate::library_test::case::{Action, LEASE, Ticks};
-use crate::library_test::history::{Call, CallKind, Outcome, Record, Role};
+use crate::library_test::history::{
+    Call, CallKind, Disturbance, Origin, Outcome, Record, Role, Suspect,
+};
 use crate::line_protocol::ReleaseOutcome;
 use locklab_host::declaration::LockClass;
 use locklab_protocols::time::Time;
@@ -21,21 +23,26 @@ pub(super) struct Stall<'a> {
     pub(super) is_fresh: bool,
 }
 
-impl Stall<'_> {
-    fn describe(&self) -> String {
-        let (name, from, duration) = (&self.record.name, self.from, self.to.since(self.from));
-        format!("the lock was free from {from}, but {name} kept waiting for {duration:.3?}")
-    }
-}
-
 impl<'a> Checker<'a> {
+    fn describe(&self, stall: &Stall<'_>) -> String {
+        let Stall { record, from, to, .. } = *stall;
+        let (event, since) = match self.freeing(stall) {
+            Some(freeing) => (format!("{} at", freeing.event), freeing.at),
+            None => ("the lock should have been free by".to_owned(), from),
+        };
+        let error = record.acquire().and_then(|call| call.error.as_deref()?.lines().next());
+        let error = error.map(|it| format!(", and then failed: {it}")).unwrap_or_default();
+        let duration = to.since(since);
+        format!("{event} {since}, but {} kept waiting for {duration:.3?}{error}", record.name)
+    }
+
     /// The violation that the first of these stalls shows.
     pub(super) fn diagnose(&self, stalls: &[Stall<'_>]) -> Option<Violation> {
         let first = stalls.first()?;
         let violation = self.blame_client(first).unwrap_or_else(|| {
             self.classify(first, &stalls[1..]).excused_by(self.excuse_stall(first.from))
         });
-        Some(Violation { evident_at: first.to, ..violation })
+        Some(Violation { evident_at: first.to, freeing: self.freeing(first), ..violation })
     }
 
     /// True if a waiter that looks at the lock once in each lease could have stalled like this.
@@ -48,10 +55,12 @@ impl<'a> Checker<'a> {
 
     /// A library may document such a sleep, so it has its own rule.
     pub(super) fn slow_wakeup(&self, stall: &Stall<'_>) -> Violation {
-        let violation = Violation::new(Property::NoLostWakeup, Time(u64::MAX), stall.describe());
+        let violation =
+            Violation::new(Property::NoLostWakeup, Time(u64::MAX), self.describe(stall));
         Violation {
             evident_at: stall.to,
             rank: Rank::Minor,
+            freeing: self.freeing(stall),
             ..violation.because(Cause::WakesPromptly)
         }
     }
@@ -69,23 +78,32 @@ impl<'a> Checker<'a> {
             faults.find(|it| self.is_long_silence(it) && (it.from..it.to).contains(&from));
         // If the lock stays taken after the fault, it has leaked instead.
         let ends_with_fault = |healed| self.holds.iter().any(|it| it.granted >= healed);
-        if let Some(fault) = silence.filter(|it| ends_with_fault(it.to)) {
-            let client = fault.client()? + 1;
+        let blame = |fault: &Disturbance| {
+            let client = fault.client()?;
             let summary =
-                format!("{wait}, although c{client} had been silent since {}", fault.from);
-            return Some(
-                Violation::new(Property::NoLeak, from, summary).because(Cause::StallBounded),
-            );
+                format!("{wait}, although c{} had been silent since {}", client + 1, fault.from);
+            let violation =
+                Violation::new(Property::NoLeak, from, summary).because(Cause::StallBounded);
+            match self.records.iter().find(|it| it.client == client) {
+                Some(silent) => Some(violation.blaming(self.history.suspect(silent, None, from)?)),
+                None => Some(violation),
+            }
+        };
+        if let Some(violation) = silence.filter(|it| ends_with_fault(it.to)).and_then(blame) {
+            return Some(violation);
         }
         self.holds
             .iter()
             .find_map(|hold| {
                 let request =
                     self.lingering_request(hold, to).filter(|_| self.reached_library(hold))?;
+                let released = hold.record.calls.last()?.answered?;
+                let suspect = self.history.suspect(hold.record, None, released)?;
                 let (name, request) = (&hold.record.name, &request.text);
                 let summary =
                     format!("{wait}, because {name} kept sending `{request}` after its release");
-                Some(Violation::new(Property::NoLeak, from, summary).because(Cause::RenewalStops))
+                let violation = Violation::new(Property::NoLeak, from, summary);
+                Some(violation.because(Cause::RenewalStops).blaming(suspect))
             })
             .or_else(|| {
                 // A rightful holder of a shared lock is superseded too, but only after its release.
@@ -94,13 +112,15 @@ impl<'a> Checker<'a> {
                     it.believes_at(from) && self.superseded(it).is_some_and(has_lost)
                 };
                 let former = self.holds.iter().find(is_former)?;
+                let (lost, _) = self.superseded(former)?;
+                let suspect = self.history.suspect(former.record, None, lost.min(from))?;
                 let period = (from, to.min(former.until));
                 let requests = self.history.requests(former.record.client, period);
                 let (_, request) = requests.filter(|(_, it)| it.names(&record.lock)).nth(1)?;
                 let (name, request) = (&former.record.name, &request.text);
                 let summary =
                     format!("{wait}, because the former holder {name} kept sending `{request}`");
-                Some(Violation::new(Property::OwnerIsolation, from, summary))
+                Some(Violation::new(Property::OwnerIsolation, from, summary).blaming(suspect))
             })
     }
 
@@ -116,32 +136,54 @@ impl<'a> Checker<'a> {
     fn classify(&self, first: &Stall<'_>, others: &[Stall<'_>]) -> Violation {
         let (name, from, duration) = (&first.record.name, first.from, first.to.since(first.from));
         if first.record.role == Role::Recovery {
-            return Violation::new(Property::UsableGrant, from, first.describe())
+            return Violation::new(Property::UsableGrant, from, self.describe(first))
                 .because(Cause::ClientRecovers);
         }
-        let is_leak =
-            first.is_fresh || others.iter().chain([first]).any(|it| it.record.role == Role::Audit);
-        let partner = others.iter().find(|stall| stall.from < first.to);
-        let (property, summary) = match (is_leak, partner) {
-            (true, _) => (
-                Property::NoLeak,
-                format!(
-                    "{name} could not acquire the lock for {duration:.3?} from {from}, although {}{}",
-                    self.occupancy(from),
-                    self.last_abnormal_end(from),
-                ),
-            ),
-            (false, Some(partner)) => (
-                Property::NoDeadlock,
-                format!(
+        let mut audits = others.iter().chain([first]).filter(|it| it.record.role == Role::Audit);
+        if first.is_fresh || audits.any(|it| !self.has_overslept(it)) {
+            let summary = format!(
+                "{name} could not acquire the lock for {duration:.3?} from {from}, although {}{}",
+                self.occupancy(from),
+                self.last_abnormal_end(from),
+            );
+            return Violation::new(Property::NoLeak, from, summary);
+        }
+        let mut partners = others.iter().filter(|stall| stall.from < first.to);
+        match partners.find_map(|it| Some((it.record, self.blocker([it.record, first.record])?))) {
+            Some((partner, suspect)) => {
+                let summary = format!(
                     "{name} and {} both waited for {duration:.3?} from {from}, although no client \
                      held the lock; it was available again once they had left",
-                    partner.record.name,
-                ),
-            ),
-            (false, None) => (Property::NoLostWakeup, first.describe()),
+                    partner.name,
+                );
+                Violation::new(Property::NoDeadlock, from, summary).blaming(suspect)
+            }
+            None => Violation::new(Property::NoLostWakeup, from, self.describe(first)),
+        }
+    }
+
+    /// True if an auditor began to wait for a lock that was taken, and only its next attempt got it.
+    fn has_overslept(&self, stall: &Stall<'_>) -> bool {
+        let history = self.history;
+        let is_repaired = history
+            .disturbances
+            .iter()
+            .any(|it| it.origin == Origin::Repair && it.action.stops_client());
+        let is_free = !history.stays_taken && !history.is_cut_short && !is_repaired;
+        is_free && stall.record.granted().is_none() && self.freeing(stall).is_some()
+    }
+
+    /// The one of two stalled waiters that a control run can do without. If the other then stalls
+    /// too, they do not block each other, and this returns `None`.
+    fn blocker(&self, waiters: [&Record; 2]) -> Option<Suspect> {
+        waiters.iter().all(|it| it.role == Role::Scripted).then_some(())?;
+        let [one, other] = waiters.map(|it| self.history.suspect(it, it.acquire(), Time::ZERO));
+        // Its faults disappear with it.
+        let has_fault = |suspect: &Suspect| {
+            let mut origins = self.history.injected().map(|fault| fault.origin);
+            origins.any(|it| matches!(it, Origin::Case(session, _) if session == suspect.session))
         };
-        Violation::new(property, from, summary)
+        Some(std::cmp::min_by_key(one?, other?, has_fault))
     }
 
     /// Says that the lock had room at this time.
@@ -170,8 +212,7 @@ impl<'a> Checker<'a> {
                 _ => format!("had an unsuccessful {}", last.kind.name()),
             };
             let when = record.crashed.or(last.answered).filter(|when| *when <= at)?;
-            let error = last.error.as_deref().filter(|_| last.kind == CallKind::Release);
-            let error = error.and_then(|error| error.lines().next());
+            let error = last.error.as_deref().and_then(|error| error.lines().next());
             let error = error.map(|error| format!(" ({error})")).unwrap_or_default();
             Some((when, format!("; {} {what} at {when}{error}", record.name)))
         });

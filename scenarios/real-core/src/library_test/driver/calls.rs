@@ -60,9 +60,16 @@ impl Driver<'_> {
         if due > now || actor.pending.is_some() || self.is_queued(index) {
             return Ok(());
         }
-        match self.clients[actor.session.client] {
+        let client = actor.session.client;
+        if self.omit_call(index) {
+            return Ok(());
+        }
+        match self.clients[client] {
             Client::Running => self.call(index, kind),
-            Client::Down => self.start(actor.session.client)?,
+            Client::Down => {
+                self.inject_before_start(index);
+                self.start(client)?;
+            }
             Client::Paused | Client::Starting(_) => {}
         }
         Ok(())

@@ -121,7 +121,9 @@ impl Driver<'_> {
         let known = self.history.records.len();
         self.send_auditors(lock, self.after(1), Some(4 * PROBE))?;
         self.history.stays_taken = !self.is_whole();
-        self.history.records.truncate(known);
+        if self.case.control.retries.is_none() {
+            self.history.records.truncate(known);
+        }
         Ok(())
     }
 
@@ -136,7 +138,7 @@ impl Driver<'_> {
         Ok(false)
     }
 
-    fn send_auditors(
+    pub(super) fn send_auditors(
         &mut self,
         lock: &str,
         start: Time,
@@ -163,7 +165,7 @@ impl Driver<'_> {
     }
 
     /// True if they all held the lock at the same time.
-    fn is_whole(&self) -> bool {
+    pub(super) fn is_whole(&self) -> bool {
         let releases = self.audits().iter().flat_map(|it| it.calls_of(CallKind::Release));
         let first = releases.map(|call| call.asked).min().unwrap_or(self.now());
         self.audits().iter().all(|record| record.granted().is_some_and(|at| at <= first))

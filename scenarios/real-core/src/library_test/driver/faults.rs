@@ -54,6 +54,16 @@ impl Driver<'_> {
         self.environment.set_rejections(index, rejections);
     }
 
+    /// Injects the faults that a session has for the first start of its client.
+    pub(super) fn inject_before_start(&mut self, index: usize) {
+        let session = self.actors[index].session.clone();
+        for (number, fault) in session.faults.iter().enumerate() {
+            if fault.phase == Phase::Init && self.lives[session.client] == 0 {
+                self.inject((index, number));
+            }
+        }
+    }
+
     pub(super) fn fire_timers(&mut self) -> Result<(), RealError> {
         let now = self.now();
         while let Some(due) = self.timers.iter().position(|(at, _)| *at <= now) {

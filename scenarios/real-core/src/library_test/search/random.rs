@@ -119,7 +119,7 @@ impl Generator<'_> {
         let trigger = match (self.rng.below(5), phase) {
             (0, Phase::Acquire) => Trigger::After(self.ticks(0, session.wait.unwrap_or(300))),
             (0, Phase::Hold) => Trigger::After(self.ticks(0, session.hold)),
-            (0, Phase::Release) => Trigger::After(0),
+            (0, Phase::Release | Phase::Init) => Trigger::After(0),
             (1 | 2, _) => Trigger::Request(nth),
             _ => Trigger::Reply(nth),
         };

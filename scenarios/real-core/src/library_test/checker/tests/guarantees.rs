@@ -1,6 +1,8 @@
 //! The basic rule of each guarantee.
 
 use super::*;
+use crate::library_test::case::Server;
+use crate::library_test::checker::Freed;
 use crate::library_test::history::Role;
 use crate::line_protocol::v2::Mode;
 
@@ -102,6 +104,42 @@ fn who_stalls_tells_a_leak_from_a_deadlock_and_a_lost_wakeup() {
     assert_eq!(stalled(&[waiter(1, 50, 3000), waiter(2, 60, 3000)]), Some(Property::NoDeadlock));
     let auditor = Record { role: Role::Audit, ..waiter(3, 3010, 9000) };
     assert_eq!(stalled(&[waiter(1, 50, 3000), auditor]), Some(Property::NoLeak));
+}
+
+#[test]
+fn waiters_that_also_stall_without_each_other_are_no_deadlock() {
+    let records = vec![holder(0, (0, 0, 100)), waiter(1, 50, 3000), waiter(2, 60, 3000)];
+    let mut history = history(records, &[]);
+    history.acquitted.extend(check(&history, &fixed_lease()).bug().unwrap().suspect);
+    assert_eq!(rule(&history, &fixed_lease()), Some((Property::NoLostWakeup, None)));
+}
+
+#[test]
+fn a_lost_wakeup_names_the_event_that_freed_the_lock() {
+    let missed = |first: Record, faults: &[Disturbance]| {
+        let verdict = check(&history(vec![first, waiter(1, 50, 12_000)], faults), &fixed_lease());
+        let freeing = verdict.bug().and_then(Violation::missed).unwrap();
+        (freeing.how, freeing.at)
+    };
+    let releases = || holder(0, (0, 0, 100));
+    let crashes = Record { crashed: Some(time(200)), ..record(&[(0, CallKind::Acquire, GRANTED)]) };
+    let late = Disturbance { victim: Victim::Client(1), ..fault(55, Action::Delay(60)) };
+    let restart = fault(70, Action::RestartServer(Server::Leader, 10));
+    assert_eq!(missed(releases(), &[]), (Freed::PlainRelease, time(101)));
+    assert_eq!(missed(releases(), &[late]), (Freed::Release, time(101)));
+    assert_eq!(missed(crashes, &[fault(200, Action::Crash)]), (Freed::Expiry, time(1001)));
+    assert_eq!(missed(holder(0, (0, 0, 1400)), &[]), (Freed::Expiry, time(1001)));
+    assert_eq!(missed(releases(), &[restart]), (Freed::Otherwise, time(70)));
+}
+
+#[test]
+fn an_auditor_that_misses_an_expiry_shows_a_leak_only_if_the_lock_stays_taken() {
+    let crashes = Record { crashed: Some(time(200)), ..record(&[(0, CallKind::Acquire, GRANTED)]) };
+    let auditor = Record { role: Role::Audit, ..waiter(3, 210, 8200) };
+    let history = history(vec![crashes, auditor], &[fault(200, Action::Crash)]);
+    let found = |stays_taken| rule(&History { stays_taken, ..history.clone() }, &fixed_lease());
+    assert_eq!(found(false), Some((Property::NoLostWakeup, None)));
+    assert_eq!(found(true), Some((Property::NoLeak, None)));
 }
 
 #[test]

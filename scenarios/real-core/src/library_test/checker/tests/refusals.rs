@@ -3,7 +3,7 @@
 use super::*;
 use crate::library_test::case::Server;
 use crate::library_test::driver::RECOVERY_PAUSES;
-use crate::library_test::history::Role;
+use crate::library_test::history::{Role, error_shape};
 use locklab_scenarios_core::test_report::Harm;
 
 fn semaphore() -> Profile {
@@ -29,6 +29,21 @@ fn an_acquire_that_may_wait_must_wait_unless_the_adapter_declares_otherwise() {
     assert_eq!(gives_up((5000, 101), &[fault(100, Action::Reset)], &renewed_lease()), None);
     let declared = Profile { lacks_waiting: true, ..renewed_lease() };
     assert_eq!(gives_up((5000, 101), &[], &declared), None);
+}
+
+#[test]
+fn an_acquire_that_fails_is_quoted_although_the_library_cannot_wait() {
+    let mut failed = Record { wait: Duration::from_secs(5), ..waiter(0, 100, 1100) };
+    failed.calls[0].outcome = Outcome::Refused { definite: false };
+    failed.calls[0].error = Some("LockExpired: not found".to_owned());
+    let history = history(vec![holder(1, (0, 0, 9000)), failed], &[]);
+    let mut profile = Profile { lacks_waiting: true, ..renewed_lease() };
+    let verdict = check(&history, &profile);
+    let bug = verdict.bug().unwrap();
+    assert_eq!(bug.cause, Some(Cause::CallsSucceed));
+    assert!(bug.summary.ends_with("LockExpired: not found"), "{}", bug.summary);
+    profile.refusals.insert(error_shape("LockExpired: not found"));
+    assert_eq!(cause(&history, &profile), None);
 }
 
 #[test]
