@@ -16,8 +16,9 @@ const LOG_END: usize = 1 << 20;
 const FIRST_LINES: usize = 20_000;
 const NEWEST_BYTES: usize = 256 << 10;
 
-/// A worker that prints more than this in one run is taken never to stop.
-const MAX_MEGABYTES: usize = 250;
+/// A worker that prints more than this in one run is taken never to stop. The engine would end the run at
+/// 64 MiB, without saving the worker's log.
+const MAX_MEGABYTES: usize = 60;
 const MAX_MILLION_WRITES: usize = 2;
 
 /// The output of all processes of one worker.
