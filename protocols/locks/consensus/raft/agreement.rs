@@ -44,7 +44,7 @@ pub(super) fn look(
     let id = u64::from(stepped.0);
     let last = server.log().last();
     let seen = StableHasher::hash_of(&(
-        (server.life, server.current_term(), server.voted_for(), server.is_leader()),
+        (server.incarnation, server.current_term(), server.voted_for(), server.is_leader()),
         (last, server.commit_index(), server.last_applied(), server.configuration.0),
         // A client's new question replaces its last one, at the end.
         (server.answered, server.reads().len(), server.reads().last()),
@@ -92,7 +92,7 @@ impl Look<'_> {
     /// next one.
     fn votes(&self, facts: &mut Facts) -> Result<(), String> {
         let (server, id) = (self.server, self.id);
-        let life = u64::from(server.life.0);
+        let life = u64::from(server.incarnation.0);
         let term = server.current_term().0;
         let vote = server.voted_for().map_or(0, |vote| u64::from(vote.0));
         if std::mem::replace(facts.mark(("life", id, 0)), life) == life {
@@ -254,7 +254,7 @@ impl Look<'_> {
         let (server, id) = (self.server, self.id);
         if let Some(answered) = server.answered {
             let (client, number) = (u64::from(answered.client.0), answered.number);
-            let answer = StableHasher::hash_of(&(server.life, answered));
+            let answer = StableHasher::hash_of(&(server.incarnation, answered));
             if std::mem::replace(facts.mark(("read answered", id, 0)), answer) != answer {
                 let waited = *facts.mark(("read asked", client, id)) == number;
                 let floor =

@@ -12,7 +12,7 @@ impl RaftServer {
         let State::Leader(leader) = &self.state else {
             return;
         };
-        let last = self.kept.log.last().index;
+        let last = self.persistent.log.last().index;
         let matched = |server: &ServerId| match leader.followers.get(server) {
             Some(progress) => progress.match_index,
             None if *server == self.id => last,
@@ -23,7 +23,7 @@ impl RaftServer {
         // More than half of the voters have the log up to here.
         let majority = matches[(matches.len() - 1) / 2];
         if majority > self.commit_index
-            && self.kept.log.term(majority) == Some(self.kept.current_term)
+            && self.persistent.log.term(majority) == Some(self.persistent.current_term)
         {
             self.commit_index = majority;
             self.apply(out);
@@ -35,7 +35,7 @@ impl RaftServer {
         let mut then = Vec::new();
         while self.last_applied < self.commit_index {
             let index = self.last_applied.next();
-            let Some(entry) = self.kept.log.entry(index).cloned() else {
+            let Some(entry) = self.persistent.log.entry(index).cloned() else {
                 break;
             };
             self.last_applied = index;

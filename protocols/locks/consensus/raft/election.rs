@@ -24,7 +24,8 @@ impl RaftServer {
     /// Returns the time for which a server that starts waits for a leader: none, if it is to be the first one.
     pub(super) fn first_timeout(&self) -> Span {
         let is_first = self.id.index() + 1 == usize::from(self.settings.first_leader);
-        let is_open = self.kept.current_term == Term::default() && self.settings.first_leader == 0;
+        let is_open =
+            self.persistent.current_term == Term::default() && self.settings.first_leader == 0;
         // A new cluster has no leader to wait for, so a long timeout would only delay its start.
         if is_open && self.settings.election_timeout > Duration::from_secs(1) {
             return (Duration::ZERO..=Duration::from_secs(2)).into();
@@ -40,7 +41,7 @@ impl RaftServer {
 
     /// Becomes a follower in this term, which is not older than its own.
     pub(super) fn follow(&mut self, term: Term, leader: Option<ServerId>, out: &mut Outbox) {
-        if term > self.kept.current_term {
+        if term > self.persistent.current_term {
             // One vote for each term, and a new one only in a new term.
             self.persist(RaftChange::Vote { current_term: term, voted_for: None }, out);
         }
@@ -87,19 +88,19 @@ impl RaftServer {
     /// a server that comes back from a partition disturbs no leader (dissertation, section 9.6).
     fn campaign(&mut self, out: &mut Outbox) {
         self.state = State::PreCandidate { votes: BTreeSet::from([self.id]) };
-        self.request_votes(self.kept.current_term.next(), Election::PreVote, out);
+        self.request_votes(self.persistent.current_term.next(), Election::PreVote, out);
     }
 
     /// Begins a new term and asks for votes in it (section 5.2).
     fn elect(&mut self, kind: Election, out: &mut Outbox) {
-        let current_term = self.kept.current_term.next();
+        let current_term = self.persistent.current_term.next();
         self.persist(RaftChange::Vote { current_term, voted_for: Some(self.id) }, out);
         self.state = State::Candidate { votes: BTreeSet::from([self.id]) };
         self.request_votes(current_term, kind, out);
     }
 
     fn request_votes(&mut self, term: Term, kind: Election, out: &mut Outbox) {
-        let last = self.kept.log.last();
+        let last = self.persistent.log.last();
         let (last_log_index, last_log_term) = (last.index, last.term);
         let request = RequestVote { term, last_log_index, last_log_term, kind };
         for server in self.configuration.1.iter().filter(|server| **server != self.id) {
@@ -121,34 +122,34 @@ impl RaftServer {
             return;
         }
         let pre_vote = request.kind == Election::PreVote;
-        if !pre_vote && request.term > self.kept.current_term {
+        if !pre_vote && request.term > self.persistent.current_term {
             self.follow(request.term, None, out);
         }
         // The candidate's log must be at least as up to date as the voter's (section 5.4.1).
-        let last = self.kept.log.last();
+        let last = self.persistent.log.last();
         let up_to_date = (request.last_log_term, request.last_log_index) >= (last.term, last.index);
-        let Self { kept, .. } = self;
+        let Self { persistent, .. } = self;
         let granted = up_to_date
             && if pre_vote {
-                request.term > kept.current_term
+                request.term > persistent.current_term
             } else {
-                let free = kept.voted_for.is_none_or(|voted_for| voted_for == from);
-                request.term == kept.current_term && free
+                let free = persistent.voted_for.is_none_or(|voted_for| voted_for == from);
+                request.term == persistent.current_term && free
             };
         if granted && !pre_vote {
-            if self.kept.voted_for.is_none() {
-                let current_term = self.kept.current_term;
+            if self.persistent.voted_for.is_none() {
+                let current_term = self.persistent.current_term;
                 self.persist(RaftChange::Vote { current_term, voted_for: Some(from) }, out);
             }
             out.arm(RaftTimer::Election, self.settings.retry());
         }
-        let term = if granted { request.term } else { self.kept.current_term };
+        let term = if granted { request.term } else { self.persistent.current_term };
         out.send(from, RaftMessage::Vote(Vote { term, granted, pre_vote }));
     }
 
     /// Handles the answer to `RequestVote`.
     pub(super) fn count_vote(&mut self, from: ServerId, vote: Vote, out: &mut Outbox) {
-        let current_term = self.kept.current_term;
+        let current_term = self.persistent.current_term;
         let votes = match &mut self.state {
             State::PreCandidate { votes } if vote.pre_vote && vote.term == current_term.next() => {
                 votes
@@ -170,7 +171,7 @@ impl RaftServer {
     /// Begins an election because the leader of this term hands over (dissertation, section 3.10).
     pub(super) fn timeout_now(&mut self, term: Term, out: &mut Outbox) {
         let voter = self.configuration().contains(&self.id);
-        if term == self.kept.current_term && voter && !self.is_leader() {
+        if term == self.persistent.current_term && voter && !self.is_leader() {
             self.elect(Election::Transfer, out);
         }
     }
@@ -195,7 +196,7 @@ impl RaftServer {
         if self.keeps_leading(self.is_majority(&heard)) {
             out.arm(RaftTimer::CheckQuorum, self.settings.election_timeout);
         } else {
-            self.follow(self.kept.current_term, None, out);
+            self.follow(self.persistent.current_term, None, out);
         }
     }
 }

@@ -22,26 +22,26 @@ use locklab_contract::id::ServerId;
 impl RaftServer {
     /// Finds the latest configuration in the log, which counts, committed or not (section 4.1).
     pub(super) fn find_configuration(&mut self) {
-        let found = self.kept.log.configuration(self.kept.log.last().index);
-        self.configuration = match (found, &self.kept.snapshot) {
+        let found = self.persistent.log.configuration(self.persistent.log.last().index);
+        self.configuration = match (found, &self.persistent.snapshot) {
             (Some((index, configuration)), _) => (index, configuration.clone()),
             (None, Some(snapshot)) => (snapshot.last.index, snapshot.configuration.clone()),
-            (None, None) => (Index::default(), self.everybody.clone()),
+            (None, None) => (Index::default(), self.all_servers.clone()),
         };
     }
 
     /// Returns the configuration that was in force at an applied entry.
     pub(super) fn configuration_at(&self, index: Index) -> Configuration {
-        match (self.kept.log.configuration(index), &self.kept.snapshot) {
+        match (self.persistent.log.configuration(index), &self.persistent.snapshot) {
             (Some((_, configuration)), _) => configuration.clone(),
             (None, Some(snapshot)) => snapshot.configuration.clone(),
-            (None, None) => self.everybody.clone(),
+            (None, None) => self.all_servers.clone(),
         }
     }
 
     /// Makes the leader replicate to all voters, and to one server that may vote soon.
     pub(super) fn update_followers(&mut self) {
-        let (id, last) = (self.id, self.kept.log.last().index);
+        let (id, last) = (self.id, self.persistent.log.last().index);
         let State::Leader(leader) = &mut self.state else {
             return;
         };
@@ -74,7 +74,7 @@ impl RaftServer {
             return;
         }
         let voters = &self.configuration.1;
-        let outside = self.everybody.difference(voters).next().copied();
+        let outside = self.all_servers.difference(voters).next().copied();
         match outside {
             Some(server) => {
                 if let Some(leader) = self.leader() {
@@ -100,7 +100,7 @@ impl RaftServer {
 
     /// Lets a server vote, or take over, if it has caught up far enough.
     pub(super) fn caught_up(&mut self, from: ServerId, out: &mut Outbox) {
-        let last = self.kept.log.last().index;
+        let last = self.persistent.log.last().index;
         let State::Leader(leader) = &self.state else {
             return;
         };
@@ -109,7 +109,7 @@ impl RaftServer {
         };
         let matched = progress.match_index;
         if leader.transfer == Some(from) && matched == last {
-            out.send(from, RaftMessage::TimeoutNow(self.kept.current_term));
+            out.send(from, RaftMessage::TimeoutNow(self.persistent.current_term));
         }
         let pending = self.has_proposed_change();
         let learner = leader.learner == Some(from);
@@ -128,9 +128,9 @@ impl RaftServer {
             return;
         }
         if let Some(successor) = self.furthest() {
-            out.send(successor, RaftMessage::TimeoutNow(self.kept.current_term));
+            out.send(successor, RaftMessage::TimeoutNow(self.persistent.current_term));
         }
-        self.follow(self.kept.current_term, None, out);
+        self.follow(self.persistent.current_term, None, out);
     }
 
     /// Returns the voter with the longest matching log.

@@ -14,7 +14,7 @@ impl RaftServer {
     /// Drops the proposals that repeat an uncommitted entry, if the log is overloaded. That entry
     /// answers the client.
     pub(super) fn shed_repeats(&self, proposals: &mut Vec<Proposal>) {
-        let log = &self.kept.log;
+        let log = &self.persistent.log;
         let waiting = log.last().index.0.saturating_sub(self.commit_index.0);
         let most = self.settings.append_limit.saturating_mul(MAX_BATCHES);
         if usize::try_from(waiting).is_ok_and(|waiting| waiting < most) {

@@ -24,8 +24,8 @@ impl Protocol for Raft {
     }
 
     fn server(&self, id: ServerId, disk: &RaftDisk) -> RaftServer {
-        let everybody = (0..self.servers).map(ServerId::at).collect();
-        RaftServer::new(id, everybody, self.settings, disk)
+        let all_servers = (0..self.servers).map(ServerId::at).collect();
+        RaftServer::new(id, all_servers, self.settings, disk)
     }
 
     fn aged_disk(&self, _: ServerId) -> RaftDisk {

@@ -97,7 +97,7 @@ fn appends_safe_changes(Step { before, after, .. }: &Step<'_, RaftServer>) -> bo
 /// Returns true if a new server has the persistent state of this disk, and no other knowledge.
 pub(super) fn is_recovered(server: &RaftServer, disk: &RaftDisk) -> bool {
     let snapshot = disk.snapshot.as_deref();
-    server.kept == *disk
+    server.persistent == *disk
         && matches!(server.state, State::Follower { .. })
         && server.commit_index == snapshot.map(|it| it.last.index).unwrap_or_default()
         && server.last_applied == server.commit_index
@@ -186,8 +186,8 @@ impl View<'_> {
             ("logged-voters", [], _) => {
                 // `agreement` compares the snapshot's voters with a log that is never compacted.
                 let logged = log.configuration(log.last().index).map(|(_, voters)| voters);
-                let compacted = server.kept.snapshot.as_ref().map(|it| &it.configuration);
-                mask(logged.or(compacted).unwrap_or(&server.everybody)).into()
+                let compacted = server.persistent.snapshot.as_ref().map(|it| &it.configuration);
+                mask(logged.or(compacted).unwrap_or(&server.all_servers)).into()
             }
             ("proposes", [], _) => self.proposal().is_some().into(),
             ("proposal", [], _) => self.proposal().map(mask).into(),
@@ -198,7 +198,7 @@ impl View<'_> {
 
 impl Abstraction for View<'_> {
     fn members(&self, sort: &str) -> Vec<u64> {
-        let servers = self.step.after.everybody.len() as u64;
+        let servers = self.step.after.all_servers.len() as u64;
         match sort {
             "Server" => (1..=servers).collect(),
             "Servers" => (0..1 << servers).collect(),
@@ -220,7 +220,7 @@ impl Abstraction for View<'_> {
             ("input", []) => INPUT.into(),
             ("self", []) => u64::from(after.id.0).into(),
             ("nobody", []) => NOBODY.into(),
-            ("synced", []) => self.step.syncs_first(&before.kept, &after.kept).into(),
+            ("synced", []) => self.step.syncs_first(&before.persistent, &after.persistent).into(),
             ("result", &[state, command]) => {
                 self.table.results[command as usize][state as usize].into()
             }

@@ -27,7 +27,7 @@ impl RaftServer {
     /// entry of the new term, because only by committing one does a leader learn what is committed
     /// (section 8).
     pub(super) fn lead(&mut self, out: &mut Outbox) {
-        let last = self.kept.log.last().index;
+        let last = self.persistent.log.last().index;
         self.state = State::Leader(Box::new(Leader {
             followers: BTreeMap::new(),
             first: last.next(),
@@ -93,16 +93,16 @@ impl RaftServer {
 
     /// Appends entries. A leader never overwrites or deletes entries of its log (section 5.3).
     fn append(&mut self, proposals: Vec<Proposal>, out: &mut Outbox) {
-        let term = self.kept.current_term;
+        let term = self.persistent.current_term;
         let entry = |proposal| Arc::new(LogEntry { term, proposal });
-        let after = self.kept.log.last().index;
+        let after = self.persistent.log.last().index;
         self.append_after(after, proposals.into_iter().map(entry).collect(), out);
     }
 
     /// Replaces everything after an index with these entries.
     fn append_after(&mut self, after: Index, entries: Vec<Arc<LogEntry>>, out: &mut Outbox) {
         let new = |entry: &Arc<LogEntry>| matches!(entry.proposal, Proposal::Configuration(_));
-        let log = &self.kept.log;
+        let log = &self.persistent.log;
         let reconfigured = after < log.last().index || entries.iter().any(new);
         let slots = log.chained(after, entries);
         self.persist(RaftChange::Append { after, slots }, out);
@@ -138,7 +138,7 @@ impl RaftServer {
         let Some(progress) = leader.followers.get_mut(&to) else {
             return;
         };
-        let log = &self.kept.log;
+        let log = &self.persistent.log;
         let previous = log.position(progress.next_index.previous());
         let Some(previous) = previous.filter(|_| progress.sending.is_none()) else {
             self.send_snapshot(to, out);
@@ -149,7 +149,7 @@ impl RaftServer {
         out.send(
             to,
             RaftMessage::AppendEntries(AppendEntries {
-                term: self.kept.current_term,
+                term: self.persistent.current_term,
                 prev_log_index: previous.index,
                 prev_log_term: previous.term,
                 entries,
@@ -167,7 +167,7 @@ impl RaftServer {
         out: &mut Outbox,
     ) {
         let (term, round) =
-            (self.kept.current_term, self.round_to_confirm(append.term, append.round));
+            (self.persistent.current_term, self.round_to_confirm(append.term, append.round));
         // 1. Refuse a leader of an older term.
         let result = if append.term < term {
             let (index, term) = (Index::default(), None);
@@ -176,7 +176,7 @@ impl RaftServer {
             self.follow(append.term, Some(from), out);
             self.match_entries(append, out)
         };
-        let term = self.kept.current_term;
+        let term = self.persistent.current_term;
         out.send(from, RaftMessage::Appended(Appended { term, round, result }));
     }
 
@@ -184,7 +184,7 @@ impl RaftServer {
     /// reply carries this server's term, in which the sender may lead again and count rounds from
     /// the start. It would take the old round for a confirmation of its leadership.
     pub(super) fn round_to_confirm(&self, term: Term, round: u64) -> u64 {
-        if term < self.kept.current_term { 0 } else { round }
+        if term < self.persistent.current_term { 0 } else { round }
     }
 
     /// Applies rules 2 to 5 of `AppendEntries`, and returns the last index that is known to match.
@@ -195,7 +195,7 @@ impl RaftServer {
     ) -> Result<Index, Conflict> {
         let AppendEntries { prev_log_index, prev_log_term, mut entries, leader_commit, .. } =
             append;
-        let log = &self.kept.log;
+        let log = &self.persistent.log;
         let last_new = Index(prev_log_index.0 + entries.len() as u64);
         // Discarded entries are committed, so they match.
         let discarded = log.base().index.0.saturating_sub(prev_log_index.0) as usize;
@@ -221,14 +221,14 @@ impl RaftServer {
             self.append_after(after, entries, out);
         }
         // 5. Follow the leader's commit index, as far as the logs are known to match.
-        let last_new = last_new.max(self.kept.log.base().index);
+        let last_new = last_new.max(self.persistent.log.base().index);
         self.commit_index = self.commit_index.max(leader_commit.min(last_new));
         self.apply(out);
         Ok(last_new)
     }
 
     fn conflict_at(&self, prev_log_index: Index) -> Conflict {
-        let log = &self.kept.log;
+        let log = &self.persistent.log;
         match log.term(prev_log_index) {
             None => Conflict { prev_log_index, index: log.last().index.next(), term: None },
             term => Conflict { prev_log_index, index: log.first_of_term_at(prev_log_index), term },
@@ -243,7 +243,7 @@ impl RaftServer {
         let Some(progress) = leader.followers.get_mut(&from) else {
             return;
         };
-        if appended.term != self.kept.current_term {
+        if appended.term != self.persistent.current_term {
             return;
         }
         progress.heard = true;
@@ -252,7 +252,7 @@ impl RaftServer {
         // begins such a chain; if the earlier chains went on, a follower that stays behind would be
         // sent more and more, until it does nothing but refuse.
         let newest = appended.round == leader.round;
-        let log = &self.kept.log;
+        let log = &self.persistent.log;
         match appended.result {
             Ok(matched) => {
                 progress.match_index = progress.match_index.max(matched);

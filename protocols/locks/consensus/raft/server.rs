@@ -52,10 +52,10 @@ pub struct RaftServer {
     pub(super) id: ServerId,
     pub(super) settings: NodeSettings,
     /// All servers, voters or not.
-    pub(super) everybody: Configuration,
-    pub(super) life: Incarnation,
+    pub(super) all_servers: Configuration,
+    pub(super) incarnation: Incarnation,
     /// The persistent state (figure 2): on the disk already, or by the end of the step.
-    pub(super) kept: RaftDisk,
+    pub(super) persistent: RaftDisk,
     /// The latest configuration in the log, committed or not, and its index.
     pub(super) configuration: (Index, Configuration),
     pub(super) commit_index: Index,
@@ -126,7 +126,7 @@ impl RaftServer {
     /// supplies the commit index later.
     pub(super) fn new(
         id: ServerId,
-        everybody: Configuration,
+        all_servers: Configuration,
         settings: RaftSettings,
         disk: &RaftDisk,
     ) -> Self {
@@ -135,10 +135,10 @@ impl RaftServer {
         let mut server = Self {
             id,
             settings: NodeSettings::new(settings),
-            configuration: (Index::default(), everybody.clone()),
-            everybody,
-            life: Incarnation::default(),
-            kept: disk.clone(),
+            configuration: (Index::default(), all_servers.clone()),
+            all_servers,
+            incarnation: Incarnation::default(),
+            persistent: disk.clone(),
             commit_index: applied,
             last_applied: applied,
             table: snapshot.map_or_else(LockTable::default, |snapshot| snapshot.table.clone()),
@@ -153,17 +153,17 @@ impl RaftServer {
 
     /// Returns the term that the server is in.
     pub fn current_term(&self) -> Term {
-        self.kept.current_term
+        self.persistent.current_term
     }
 
     /// Returns the candidate that it voted for in this term.
     pub fn voted_for(&self) -> Option<ServerId> {
-        self.kept.voted_for
+        self.persistent.voted_for
     }
 
     /// Returns its log.
     pub fn log(&self) -> &Log {
-        &self.kept.log
+        &self.persistent.log
     }
 
     /// Returns the last entry that it knows to be committed.
@@ -202,7 +202,7 @@ impl RaftServer {
 
     /// Applies a change to the persistent state, in memory and on disk.
     pub(super) fn persist(&mut self, change: RaftChange, out: &mut Outbox) {
-        self.kept.apply(change.clone());
+        self.persistent.apply(change.clone());
         out.changes.push(change);
     }
 }

@@ -27,12 +27,12 @@ fn entries_between(at_least: u64, rows: usize) -> u64 {
 impl RaftServer {
     /// Takes a snapshot if enough entries were applied since the last one.
     pub(super) fn compact(&mut self, out: &mut Outbox) {
-        let before = self.kept.snapshot.as_ref().map_or(0, |snapshot| snapshot.last.index.0);
+        let before = self.persistent.snapshot.as_ref().map_or(0, |snapshot| snapshot.last.index.0);
         let every = entries_between(self.settings.snapshot_every, self.table.len());
         if self.last_applied.0 < before + every {
             return;
         }
-        let Some(last) = self.kept.log.position(self.last_applied) else {
+        let Some(last) = self.persistent.log.position(self.last_applied) else {
             return;
         };
         let configuration = self.configuration_at(last.index);
@@ -44,8 +44,8 @@ impl RaftServer {
 
     /// Sends a server the next part of a snapshot.
     pub(super) fn send_snapshot(&mut self, to: ServerId, out: &mut Outbox) {
-        let (kept, most) = (&self.kept, self.settings.snapshot_chunk.max(1));
-        let (State::Leader(leader), Some(newest)) = (&mut self.state, &kept.snapshot) else {
+        let (persistent, most) = (&self.persistent, self.settings.snapshot_chunk.max(1));
+        let (State::Leader(leader), Some(newest)) = (&mut self.state, &persistent.snapshot) else {
             return;
         };
         let round = leader.round;
@@ -57,7 +57,7 @@ impl RaftServer {
         out.send(
             to,
             RaftMessage::InstallSnapshot(InstallSnapshot {
-                term: kept.current_term,
+                term: persistent.current_term,
                 last: snapshot.last,
                 configuration: snapshot.configuration.clone(),
                 offset: *offset,
@@ -77,14 +77,14 @@ impl RaftServer {
     ) {
         let InstallSnapshot { term, last, round, .. } = install;
         let round = self.round_to_confirm(term, round);
-        let wants = if term < self.kept.current_term {
+        let wants = if term < self.persistent.current_term {
             // 1. Refuse a leader of an older term.
             Some(0)
         } else {
             self.follow(term, Some(from), out);
             if last.index <= self.commit_index { None } else { self.receive_rows(install, out) }
         };
-        let (term, last) = (self.kept.current_term, last.index);
+        let (term, last) = (self.persistent.current_term, last.index);
         out.send(from, RaftMessage::Installed(Installed { term, round, last, wants }));
     }
 
@@ -120,7 +120,7 @@ impl RaftServer {
         let Some(progress) = leader.followers.get_mut(&from) else {
             return;
         };
-        if installed.term != self.kept.current_term {
+        if installed.term != self.persistent.current_term {
             return;
         }
         progress.heard = true;

@@ -41,7 +41,7 @@ impl RaftServer {
     pub(super) fn handle(&mut self, input: InputOf<Self>, out: &mut Outbox) {
         match input {
             Input::Started(incarnation) => {
-                self.life = incarnation;
+                self.incarnation = incarnation;
                 out.arm(RaftTimer::Election, self.first_timeout());
             }
             // A server sends nothing to itself, so such a message is from an impostor.
@@ -68,7 +68,7 @@ impl RaftServer {
 
     fn on_message(&mut self, from: ServerId, message: RaftMessage, out: &mut Outbox) {
         // All servers: a newer term makes the server a follower in it (section 5.1).
-        if let Some(term) = message.term().filter(|term| *term > self.kept.current_term) {
+        if let Some(term) = message.term().filter(|term| *term > self.persistent.current_term) {
             self.follow(term, None, out);
         }
         match message {

@@ -8,9 +8,9 @@ use locklab_contract::id::{Incarnation, NodeId, ServerId};
 
 /// Returns the first of three servers, in this term.
 pub(super) fn server(term: u64) -> RaftServer {
-    let everybody = (0..3).map(ServerId::at).collect();
+    let all_servers = (0..3).map(ServerId::at).collect();
     let disk = RaftDisk { current_term: Term(term), ..RaftDisk::default() };
-    let mut server = RaftServer::new(ServerId(1), everybody, RaftSettings::default(), &disk);
+    let mut server = RaftServer::new(ServerId(1), all_servers, RaftSettings::default(), &disk);
     step(&mut server, Input::Started(Incarnation(1)));
     server
 }

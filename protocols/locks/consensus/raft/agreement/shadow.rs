@@ -49,9 +49,9 @@ pub(super) fn check(server: &RaftServer, facts: &Facts) -> Result<(), String> {
     let id = server.id;
     let are_voters_at = |position, voters: &Configuration| match voters_at(position, facts) {
         Some(logged) => identify(voters) == logged,
-        None => *voters == server.everybody,
+        None => *voters == server.all_servers,
     };
-    if let Some(snapshot) = &server.kept.snapshot {
+    if let Some(snapshot) = &server.persistent.snapshot {
         let index = snapshot.last.index;
         if server.log().position(index) != Some(snapshot.last) {
             return Err(format!("the log of {id} does not continue its snapshot at entry {index}"));

@@ -59,17 +59,17 @@ fn log(terms: &[u64]) -> Log {
 
 impl RaftServer {
     fn votes_for(&mut self, term: u64, candidate: Option<u32>) {
-        self.kept.current_term = Term(term);
-        self.kept.voted_for = candidate.map(ServerId);
+        self.persistent.current_term = Term(term);
+        self.persistent.voted_for = candidate.map(ServerId);
     }
 
     fn has(&mut self, terms: &[u64], commit_index: u64) {
-        self.kept.log = log(terms);
+        self.persistent.log = log(terms);
         self.commit_index = Index(commit_index);
     }
 
     fn leads_in(&mut self, term: u64) {
-        self.kept.current_term = Term(term);
+        self.persistent.current_term = Term(term);
         self.state = State::Leader(Box::new(Leader {
             followers: BTreeMap::new(),
             first: Index(1),
@@ -116,7 +116,7 @@ fn a_vote_and_a_term_outlast_a_life_once_they_are_durable() {
     cluster.server(1).answered =
         Some(AnswerRecord { client: ClientId(1), number: 1, applied: Index(0) });
     cluster.is_fine(1);
-    cluster.server(1).life = Incarnation(2);
+    cluster.server(1).incarnation = Incarnation(2);
     cluster.server(1).votes_for(3, None);
     cluster.is_broken(1, "s1 voted for s2 in term 3 and has forgotten it");
     cluster.server(1).votes_for(2, None);
@@ -125,7 +125,7 @@ fn a_vote_and_a_term_outlast_a_life_once_they_are_durable() {
     let mut cluster = Cluster::of(3);
     cluster.server(1).votes_for(3, Some(2));
     cluster.is_fine(1);
-    cluster.server(1).life = Incarnation(2);
+    cluster.server(1).incarnation = Incarnation(2);
     cluster.server(1).votes_for(2, None);
     cluster.is_fine(1);
 }
@@ -148,7 +148,7 @@ fn logs_with_one_entry_alike_are_alike_up_to_there() {
 fn logs_are_compared_from_where_they_begin() {
     let mut cluster = Cluster::of(3);
     cluster.server(1).has(&[1, 2, 3], 0);
-    cluster.server(1).kept.log.discard_up_to(Index(2));
+    cluster.server(1).persistent.log.discard_up_to(Index(2));
     cluster.is_fine(1);
     assert_eq!(cluster.facts.get(("log", 1, 1)), None);
     assert!(cluster.facts.get(("log", 2, 2)).is_some());
@@ -168,7 +168,7 @@ fn a_commit_index_does_not_go_back_within_a_life() {
     cluster.is_broken(1, "the commit index of s1 went back: 2, 1");
     cluster.server(1).commit_index = Index(2);
     cluster.is_fine(1);
-    cluster.server(1).life = Incarnation(2);
+    cluster.server(1).incarnation = Incarnation(2);
     cluster.server(1).commit_index = Index(0);
     cluster.is_fine(1);
 }
@@ -216,11 +216,11 @@ fn what_is_committed_cannot_be_voted_away() {
     cluster.is_fine(1);
     // A server that has discarded the entry has it.
     let mut cluster = cluster_with(&[1, 2, 3]);
-    cluster.server(3).kept.log.discard_up_to(Index(3));
+    cluster.server(3).persistent.log.discard_up_to(Index(3));
     cluster.is_fine(1);
     // Unless it discarded another entry.
     let mut cluster = cluster_with(&[1, 3]);
-    cluster.server(3).kept.log.discard_up_to(Index(2));
+    cluster.server(3).persistent.log.discard_up_to(Index(2));
     cluster.is_broken(1, figure_8);
 }
 
@@ -251,15 +251,15 @@ fn a_leader_only_appends() {
     cluster.is_fine(1);
     cluster.server(1).has(&[1, 2, 2], 0);
     cluster.is_fine(1);
-    cluster.server(1).kept.log.discard_up_to(Index(3));
+    cluster.server(1).persistent.log.discard_up_to(Index(3));
     cluster.is_fine(1);
     cluster.server(1).has(&[1, 2, 1], 0);
     cluster.is_broken(1, "s1 is the leader in term 2 and has rewritten its log at 3");
-    cluster.server(1).kept.log.discard_up_to(Index(3));
+    cluster.server(1).persistent.log.discard_up_to(Index(3));
     cluster.is_broken(1, "s1 is the leader in term 2 and has rewritten its log at 3");
     // Discarded entries cannot be compared.
     cluster.server(1).has(&[1, 2, 2, 2, 2], 0);
-    cluster.server(1).kept.log.discard_up_to(Index(5));
+    cluster.server(1).persistent.log.discard_up_to(Index(5));
     cluster.is_fine(1);
 
     let mut cluster = Cluster::of(3);
@@ -275,7 +275,7 @@ fn a_leader_has_what_was_committed() {
     let mut cluster = Cluster::of(3);
     for number in 1..=3 {
         cluster.server(number).has(&[1, 2], 0);
-        cluster.server(number).kept.current_term = Term(2);
+        cluster.server(number).persistent.current_term = Term(2);
     }
     cluster.server(1).commit_index = Index(2);
     cluster.is_fine(1);
@@ -285,14 +285,14 @@ fn a_leader_has_what_was_committed() {
     cluster.is_fine(2);
     cluster.server(3).leads_in(3);
     cluster.is_fine(3);
-    cluster.server(3).kept.log.discard_up_to(Index(2));
+    cluster.server(3).persistent.log.discard_up_to(Index(2));
     cluster.is_fine(3);
     cluster.server(2).leads_in(4);
     cluster.is_broken(2, "s2 is the leader in term 4 but lacks committed entry 2");
     // It has discarded the log up to there, but with another entry.
     cluster.server(3).leads_in(5);
     cluster.server(3).has(&[1, 3], 0);
-    cluster.server(3).kept.log.discard_up_to(Index(2));
+    cluster.server(3).persistent.log.discard_up_to(Index(2));
     cluster.is_broken(3, "s3 is the leader in term 5 but lacks committed entry 2");
 }
 
@@ -302,7 +302,7 @@ fn a_leader_must_have_what_is_committed_while_it_leads() {
     for term in [2, 3] {
         let mut cluster = Cluster::of(3);
         cluster.server(1).has(&[1, 2], 2);
-        cluster.server(1).kept.current_term = Term(2);
+        cluster.server(1).persistent.current_term = Term(2);
         cluster.server(2).has(&[1, 2], 0);
         cluster.server(3).leads_in(term);
         let without = "but lacks committed entry 2";
@@ -372,7 +372,7 @@ fn an_answer_knows_what_was_committed_when_the_question_came() {
         let mut cluster = Cluster::of(3);
         for number in 1..=3 {
             cluster.server(number).has(&[1, 1, 1], 0);
-            cluster.server(number).kept.current_term = Term(1);
+            cluster.server(number).persistent.current_term = Term(1);
         }
         cluster.server(1).leads_in(1);
         cluster.server(1).commit_index = Index(2);
@@ -417,7 +417,7 @@ fn what_is_far_behind_is_forgotten() {
     let long = log(&vec![1; REMEMBERED as usize + 20]);
     let mut cluster = Cluster::of(3);
     for number in 1..=3 {
-        cluster.server(number).kept.log = long.clone();
+        cluster.server(number).persistent.log = long.clone();
     }
     for committed in [REMEMBERED - 1, REMEMBERED, REMEMBERED + 9] {
         cluster.server(1).commit_index = Index(committed);
@@ -426,7 +426,7 @@ fn what_is_far_behind_is_forgotten() {
     }
     let longer = log(&vec![1; 2 * REMEMBERED as usize + 20]);
     for number in 1..=3 {
-        cluster.server(number).kept.log = longer.clone();
+        cluster.server(number).persistent.log = longer.clone();
     }
     cluster.server(1).commit_index = Index(2 * REMEMBERED + 5);
     cluster.is_fine(1);

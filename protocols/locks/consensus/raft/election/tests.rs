@@ -95,8 +95,8 @@ fn a_vote_survives_a_power_failure_right_after_the_reply() {
     });
     assert_eq!(answer, Some(vote(4, false)));
 
-    let everybody = (0..3).map(ServerId::at).collect();
-    let mut back = RaftServer::new(ServerId(1), everybody, RaftSettings::default(), &durable);
+    let all_servers = (0..3).map(ServerId::at).collect();
+    let mut back = RaftServer::new(ServerId(1), all_servers, RaftSettings::default(), &durable);
     step(&mut back, Input::Started(Incarnation(2)));
     let refusal = RaftMessage::Vote(Vote { term: Term(4), granted: false, pre_vote: false });
     assert_eq!(hears(&mut back, 3, request), [format!("to s3: {refusal}")], "it voted twice");

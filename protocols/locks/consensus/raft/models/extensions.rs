@@ -84,7 +84,7 @@ pub fn reconfiguration(servers: usize) -> ModelConfig<Raft> {
     });
     let is_without = move |servers: Servers<'_, Raft>| {
         let fewer = |server: &RaftServer| {
-            server.configuration().len() < server.everybody.len()
+            server.configuration().len() < server.all_servers.len()
                 && server.configuration.0 <= server.commit_index()
         };
         servers.live().any(|(_, server)| fewer(server))

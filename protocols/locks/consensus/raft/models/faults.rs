@@ -190,6 +190,6 @@ fn has_one_failover(id: ServerId, server: &RaftServer) -> bool {
         && server.current_term().0 == 1
         && log.last().index > Index::default();
     expiries.count() <= 1
-        && (id == ServerId(1) || server.life == Incarnation(1))
+        && (id == ServerId(1) || server.incarnation == Incarnation(1))
         && (id != ServerId(3) || !has_timed_out)
 }

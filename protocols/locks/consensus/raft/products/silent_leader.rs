@@ -32,7 +32,7 @@ impl RaftServer {
 
     /// Returns the known leader with its term.
     pub(super) fn leadership(&self) -> Option<(ServerId, Term)> {
-        self.known_leader().map(|leader| (leader, self.kept.current_term))
+        self.known_leader().map(|leader| (leader, self.persistent.current_term))
     }
 
     /// Records a quorum check. Returns false once a majority has been silent for too long.
@@ -83,7 +83,7 @@ impl RaftServer {
 
     /// Returns the messages that close this server's connections to the other servers.
     pub(super) fn disconnect_peers(&self) -> impl Iterator<Item = (NodeId, RaftMessage)> {
-        let peers = self.everybody.iter().filter(|server| **server != self.id);
+        let peers = self.all_servers.iter().filter(|server| **server != self.id);
         peers.map(|server| ((*server).into(), RaftMessage::Disconnected))
     }
 }

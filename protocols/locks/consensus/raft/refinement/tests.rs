@@ -80,7 +80,7 @@ fn a_vote_is_given_once_and_only_for_a_current_log() {
     };
     let voted = Taken::new(&election().after, request(1));
     voted.breaks("up to date", |it| it.input = request(0));
-    voted.breaks("at most once in a term", |it| it.before.kept.current_term = Term(2));
+    voted.breaks("at most once in a term", |it| it.before.persistent.current_term = Term(2));
 }
 
 #[test]

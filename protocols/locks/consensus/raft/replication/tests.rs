@@ -24,13 +24,13 @@ fn append(term: u64, after: (u64, u64), entries: &[(u64, Proposal)]) -> RaftMess
 #[test]
 fn an_overwritten_configuration_no_longer_applies() {
     let mut follower = server(1);
-    let everybody = follower.configuration().clone();
+    let all_servers = follower.configuration().clone();
     let fewer = Configuration::from([ServerId(1), ServerId(2)]);
     let reconfigured = append(1, (0, 0), &[(1, Proposal::Configuration(fewer.clone()))]);
     hears(&mut follower, 2, reconfigured);
     assert_eq!(*follower.configuration(), fewer);
     hears(&mut follower, 3, append(2, (0, 0), &[(2, Proposal::NoOp)]));
-    assert_eq!(*follower.configuration(), everybody);
+    assert_eq!(*follower.configuration(), all_servers);
 }
 
 /// Discarded entries are committed, so an old message about them matches.
@@ -39,7 +39,7 @@ fn compacted_entries_count_as_matching() {
     let mut follower = server(1);
     let no_ops: Vec<(u64, Proposal)> = (0..4).map(|_| (1, Proposal::NoOp)).collect();
     hears(&mut follower, 2, append(1, (0, 0), &no_ops[..3]));
-    follower.kept.log.discard_up_to(Index(2));
+    follower.persistent.log.discard_up_to(Index(2));
     let matches = |up_to| [format!("to s2: matches up to {up_to}, term 1, round 1")];
     assert_eq!(hears(&mut follower, 2, append(1, (1, 1), &no_ops[..1])), matches(2));
     assert_eq!(hears(&mut follower, 2, append(1, (0, 0), &no_ops[..1])), matches(2));

@@ -34,8 +34,8 @@ fn sends() -> RaftServer {
     let mut leader = leader();
     leader.settings.edit().snapshot_chunk = 2;
     let snapshot = Arc::new(snapshot());
-    leader.kept.log.begin_after(snapshot.last);
-    leader.kept.snapshot = Some(snapshot.clone());
+    leader.persistent.log.begin_after(snapshot.last);
+    leader.persistent.snapshot = Some(snapshot.clone());
     let follower = leader.leader().expect("it leads").followers.get_mut(&ServerId(2));
     follower.expect("it follows").sending = Some(OutgoingSnapshot { snapshot, offset: 2 });
     leader

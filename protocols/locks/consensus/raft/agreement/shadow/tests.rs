@@ -17,14 +17,14 @@ fn compacted(entries: u64, snapshot_voters: &[u32]) -> (RaftServer, Facts) {
     let log = [(1, Proposal::NoOp), (1, Proposal::NoOp), (1, change), (2, Proposal::NoOp)];
     let log = log.map(|(term, proposal)| Arc::new(LogEntry { term: Term(term), proposal }));
     let slots = server.log().chained(Index(0), log.into());
-    server.kept.apply(RaftChange::Append { after: Index(0), slots });
+    server.persistent.apply(RaftChange::Append { after: Index(0), slots });
     let mut facts = Facts::default();
     extend(&server, Index(0), &mut facts);
 
     let last = server.log().position(Index(entries)).unwrap();
     let configuration = voters(snapshot_voters);
     let snapshot = Arc::new(Snapshot { last, configuration, table: LockTable::default() });
-    server.kept.apply(RaftChange::Compact { snapshot, discard: last.index });
+    server.persistent.apply(RaftChange::Compact { snapshot, discard: last.index });
     server.last_applied = last.index;
     server.find_configuration();
     (server, facts)
@@ -55,7 +55,7 @@ fn a_server_uses_the_latest_voters() {
 #[test]
 fn a_snapshot_fits_the_log_and_the_table() {
     let (mut server, facts) = compacted(2, &[1, 2, 3]);
-    Arc::make_mut(server.kept.snapshot.as_mut().unwrap()).last.term = Term(2);
+    Arc::make_mut(server.persistent.snapshot.as_mut().unwrap()).last.term = Term(2);
     assert_rejected((server, facts), "does not continue its snapshot");
 
     let (mut server, facts) = compacted(2, &[1, 2, 3]);
