@@ -32,7 +32,7 @@ impl RaftServer {
 
     /// Applies committed entries (figure 2, rules for all servers).
     pub(super) fn apply(&mut self, out: &mut Outbox) {
-        let mut then = Vec::new();
+        let mut consequences = Vec::new();
         while self.last_applied < self.commit_index {
             let index = self.last_applied.next();
             let Some(entry) = self.persistent.log.entry(index).cloned() else {
@@ -41,7 +41,7 @@ impl RaftServer {
             self.last_applied = index;
             match &entry.proposal {
                 Proposal::Table(operation) => {
-                    self.apply_operation(index, operation, &mut then, out)
+                    self.apply_operation(index, operation, &mut consequences, out)
                 }
                 Proposal::NoOp if self.leader().is_some_and(|leader| leader.first == index) => {
                     self.restart_leases_with_products(out);

@@ -17,11 +17,11 @@ impl RaftServer {
         &mut self,
         index: Index,
         operation: &Operation,
-        then: &mut Vec<Consequence>,
+        consequences: &mut Vec<Consequence>,
         out: &mut Outbox,
     ) {
-        self.apply_with_products(index, operation, then, out);
-        for consequence in then.drain(..) {
+        self.apply_with_products(index, operation, consequences, out);
+        for consequence in consequences.drain(..) {
             if self.is_leader() {
                 self.act_on(consequence, out);
             }

@@ -78,6 +78,28 @@ pub enum Consequence {
     Deleted(LockId, Owner),
 }
 
+/// A request: its session, and its number in that session.
+type RequestId = (SessionId, Sequence);
+
+/// The committed entry that is being applied.
+struct Applying<'a> {
+    index: Index,
+    same_token: bool,
+    consequences: &'a mut Vec<Consequence>,
+}
+
+impl Applying<'_> {
+    /// Returns the fencing token of the grants that this entry causes: its index in the log. Every
+    /// later leader has the same entry at that index, so no failover can repeat or lower a token.
+    fn token(&self) -> Token {
+        Token(self.index.0)
+    }
+
+    fn emit(&mut self, consequence: Consequence) {
+        self.consequences.push(consequence);
+    }
+}
+
 /// The sessions of all clients, and all locks that are held or waited for.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct LockTable {
@@ -116,57 +138,60 @@ impl LockTable {
         self.sessions.get(&session)
     }
 
-    /// Applies the entry at an index, and adds its consequences to `then`. With `same_token`, a
+    /// Applies the entry at an index, and appends its consequences. With `same_token`, a
     /// reentrant acquire keeps the token of the first grant.
     pub fn apply(
         &mut self,
         index: Index,
         operation: &Operation,
         same_token: bool,
-        then: &mut Vec<Consequence>,
+        consequences: &mut Vec<Consequence>,
     ) {
+        self.apply_entry(&mut Applying { index, same_token, consequences }, operation);
+    }
+
+    fn apply_entry(&mut self, entry: &mut Applying, operation: &Operation) {
         match *operation {
             Operation::OpenSession { owner, attempt, instead_of } => {
                 if let Some(before) = instead_of.filter(|before| self.is_owned(*before, owner)) {
-                    self.end(index, before, then);
+                    self.end_session(entry, before);
                 }
-                let session = SessionId(index.0);
+                let session = SessionId(entry.index.0);
                 self.sessions.insert(session, Session::of(owner));
-                then.push(Consequence::Answered(owner, Reply::Opened { owner, attempt, session }));
-                then.push(Consequence::Prolonged(session, 0));
+                entry.emit(Consequence::Answered(owner, Reply::Opened { owner, attempt, session }));
+                entry.emit(Consequence::Prolonged(session, 0));
             }
             Operation::KeepAlive { owner, session, number } => {
-                let reply = if self.is_owned(session, owner) && self.keep_alive(session, then) {
+                let reply = if self.is_owned(session, owner) && self.keep_alive(entry, session) {
                     Reply::Alive { session, number }
                 } else {
                     Reply::Gone { session }
                 };
-                then.push(Consequence::Answered(owner, reply));
+                entry.emit(Consequence::Answered(owner, reply));
             }
             Operation::Command { owner, session, sequence, answered_below, ref request } => {
                 if self.is_owned(session, owner) {
-                    let command = (session, sequence, answered_below);
-                    self.command(index, command, (request, same_token), then);
+                    self.command(entry, (session, sequence), answered_below, request);
                 } else {
                     // A late command must fail, and never open an ended session again.
-                    then.push(Consequence::Answered(owner, Reply::Gone { session }));
+                    entry.emit(Consequence::Answered(owner, Reply::Gone { session }));
                 }
             }
             Operation::ExpireSession { session, version } => {
                 let known = self.sessions.get(&session).map(|session| session.version);
                 // A renewal that is earlier in the log has made it void.
                 if known == Some(version) {
-                    self.end(index, session, then);
+                    self.end_session(entry, session);
                 }
             }
-            Operation::CloseSession { session } => self.end(index, session, then),
-            Operation::DeleteLock { session, lock } => self.delete(index, session, lock, then),
+            Operation::CloseSession { session } => self.end_session(entry, session),
+            Operation::DeleteLock { session, lock } => self.delete(entry, session, lock),
             Operation::Checkpoint(checkpoint) => self.keep_checkpoint(checkpoint),
             Operation::Reap => self.reap(),
             Operation::OpenSessionFor { owner, attempt, instead_of, lease } => {
-                self.leases.insert(SessionId(index.0), lease);
+                self.leases.insert(SessionId(entry.index.0), lease);
                 let open = Operation::OpenSession { owner, attempt, instead_of };
-                self.apply(index, &open, same_token, then);
+                self.apply_entry(entry, &open);
             }
         }
     }
@@ -178,24 +203,24 @@ impl LockTable {
     }
 
     /// Renews a session with all its locks. Returns false if it has ended.
-    fn keep_alive(&mut self, id: SessionId, then: &mut Vec<Consequence>) -> bool {
+    fn keep_alive(&mut self, entry: &mut Applying, id: SessionId) -> bool {
         let Some(session) = self.sessions.get_mut(&id) else {
             return false;
         };
         session.version += 1;
-        then.push(Consequence::Prolonged(id, session.version));
+        entry.emit(Consequence::Prolonged(id, session.version));
         let owner = session.owner;
-        then.extend(session.holds.iter().map(|lock| Consequence::Renewed(*lock, owner)));
+        session.holds.iter().for_each(|lock| entry.emit(Consequence::Renewed(*lock, owner)));
         true
     }
 
     /// Executes a command of a session, unless a copy of it took effect before.
     fn command(
         &mut self,
-        index: Index,
-        (id, sequence, answered_below): (SessionId, Sequence, Sequence),
-        request: (&RaftRequest, bool),
-        then: &mut Vec<Consequence>,
+        entry: &mut Applying,
+        (id, sequence): RequestId,
+        answered_below: Sequence,
+        request: &RaftRequest,
     ) {
         let Some(session) = self.sessions.get_mut(&id) else {
             return;
@@ -206,64 +231,45 @@ impl LockTable {
         let owner = session.owner;
         let answer = match session.answers.get(&sequence) {
             Some(answer) => *answer,
-            None => self.execute(index, (id, sequence), request, then),
+            None => self.execute(entry, (id, sequence), request),
         };
         if let Some(session) = self.sessions.get_mut(&id) {
             session.answers.insert(sequence, answer);
         }
         let reply = Reply::Answer { session: id, sequence, answer };
-        then.push(Consequence::Answered(owner, reply));
+        entry.emit(Consequence::Answered(owner, reply));
     }
 
-    fn execute(
-        &mut self,
-        index: Index,
-        (id, sequence): (SessionId, Sequence),
-        (request, same_token): (&RaftRequest, bool),
-        then: &mut Vec<Consequence>,
-    ) -> Answer {
+    fn execute(&mut self, entry: &mut Applying, who: RequestId, request: &RaftRequest) -> Answer {
         match request {
-            RaftRequest::Acquire { locks, wait } => {
-                self.acquire(index, (id, sequence), locks, (*wait, same_token), then)
-            }
-            RaftRequest::Release { lock } => self.release(index, id, *lock, then),
-            RaftRequest::Cancel { acquire } => self.cancel(index, (id, *acquire), then),
+            RaftRequest::Acquire { locks, wait } => self.acquire(entry, who, locks, *wait),
+            RaftRequest::Release { lock } => self.release(entry, who.0, *lock),
+            RaftRequest::Cancel { acquire } => self.cancel(entry, (who.0, *acquire)),
         }
     }
 
-    fn release(
-        &mut self,
-        index: Index,
-        id: SessionId,
-        lock: LockId,
-        then: &mut Vec<Consequence>,
-    ) -> Answer {
+    fn release(&mut self, entry: &mut Applying, id: SessionId, lock: LockId) -> Answer {
         let hold = self.locks.get_mut(&lock).and_then(|lock| lock.hold.as_mut());
         let Some(hold) = hold.filter(|hold| hold.session == id) else {
-            return self.stop_reading(index, id, lock, then);
+            return self.stop_reading(entry, id, lock);
         };
         hold.depth -= 1;
         if hold.depth == 0 && self.readers.has(lock, id) {
             // The session keeps its read hold, so other readers can join it.
-            self.free(index, lock, then);
+            self.free(entry, lock);
         } else if hold.depth == 0
             && let Some(session) = self.sessions.get_mut(&id)
         {
             session.holds.remove(&lock);
-            then.push(Consequence::Released(lock, session.owner));
-            self.free(index, lock, then);
+            entry.emit(Consequence::Released(lock, session.owner));
+            self.free(entry, lock);
         }
         Answer::Released
     }
 
     /// Cancels a request. One that was granted stays granted, and one that has not arrived yet will
     /// find itself cancelled.
-    fn cancel(
-        &mut self,
-        index: Index,
-        who: (SessionId, Sequence),
-        then: &mut Vec<Consequence>,
-    ) -> Answer {
+    fn cancel(&mut self, entry: &mut Applying, who: RequestId) -> Answer {
         let Some(session) = self.sessions.get_mut(&who.0) else {
             return Answer::Cancelled;
         };
@@ -274,29 +280,29 @@ impl LockTable {
         session.answers.insert(who.1, Answer::Cancelled);
         if let Some(locks) = session.waits.remove(&who.1) {
             self.leave_queues(who, &locks);
-            self.serve(index, &locks, then);
+            self.grant_to_waiters(entry, &locks);
         }
         Answer::Cancelled
     }
 
     /// Deletes a lock that a session holds. The first waiter gets it next.
-    fn delete(&mut self, index: Index, id: SessionId, lock: LockId, then: &mut Vec<Consequence>) {
+    fn delete(&mut self, entry: &mut Applying, id: SessionId, lock: LockId) {
         let reads = self.readers.remove(lock, id).is_some();
         if (reads || self.hold(lock).is_some_and(|hold| hold.session == id))
             && let Some(session) = self.sessions.get_mut(&id)
         {
             session.holds.remove(&lock);
-            then.push(Consequence::Deleted(lock, session.owner));
-            self.free(index, lock, then);
+            entry.emit(Consequence::Deleted(lock, session.owner));
+            self.free(entry, lock);
         }
     }
 
     /// Ends a session: its requests leave the queues, and its locks are free.
-    fn end(&mut self, index: Index, id: SessionId, then: &mut Vec<Consequence>) {
+    fn end_session(&mut self, entry: &mut Applying, id: SessionId) {
         let Some(session) = self.sessions.remove(&id) else {
             return;
         };
-        then.push(Consequence::Ended(id, session.version));
+        entry.emit(Consequence::Ended(id, session.version));
         session.holds.iter().for_each(|lock| _ = self.readers.remove(*lock, id));
         self.checkpoints.remove(&id);
         self.leases.remove(&id);
@@ -304,11 +310,11 @@ impl LockTable {
             self.leave_queues((id, *sequence), locks);
         }
         for lock in &session.holds {
-            then.push(Consequence::Expired(*lock, session.owner));
-            self.free(index, *lock, then);
+            entry.emit(Consequence::Expired(*lock, session.owner));
+            self.free(entry, *lock);
         }
         for locks in session.waits.values() {
-            self.serve(index, locks, then);
+            self.grant_to_waiters(entry, locks);
         }
     }
 }

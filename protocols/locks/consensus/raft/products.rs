@@ -102,20 +102,20 @@ impl RaftServer {
         &mut self,
         index: Index,
         operation: &Operation,
-        then: &mut Vec<Consequence>,
+        consequences: &mut Vec<Consequence>,
         out: &mut Outbox,
     ) {
         let rules = self.settings.service.rules();
         self.create_counters(operation);
-        self.table.apply(index, operation, rules.same_token, then);
+        self.table.apply(index, operation, rules.same_token, consequences);
         if !rules.grant_renews {
-            self.table.keep_deadlines(operation, then);
+            self.table.keep_deadlines(operation, consequences);
         }
-        self.notify_watchers(then, out);
-        self.delete_counters(then);
-        self.track_deadlines(then, out);
-        self.plan_checkpoints(operation, then, out);
-        self.begin_lock_delays(then, out);
+        self.notify_watchers(consequences, out);
+        self.delete_counters(consequences);
+        self.track_deadlines(consequences, out);
+        self.plan_checkpoints(operation, consequences, out);
+        self.begin_lock_delays(consequences, out);
     }
 
     /// Restarts the leases after an election, from what the product knows of their age.

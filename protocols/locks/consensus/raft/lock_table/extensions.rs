@@ -48,12 +48,12 @@ impl LockTable {
     pub(in crate::raft) fn keep_deadlines(
         &mut self,
         applied: &Operation,
-        then: &mut Vec<Consequence>,
+        consequences: &mut Vec<Consequence>,
     ) {
         if matches!(applied, Operation::KeepAlive { .. }) {
             return;
         }
-        then.retain(|consequence| match consequence {
+        consequences.retain(|consequence| match consequence {
             // Version 0 belongs to a new session.
             Consequence::Prolonged(id, 1..) => {
                 self.sessions.entry(*id).and_modify(|session| session.version -= 1);

@@ -5,8 +5,7 @@
 //! (`InterProcessReadWriteLock`). A writer may also acquire the read lock, and keeps it after
 //! releasing the write lock. A reader that requests the write lock deadlocks on itself.
 
-use super::{Answer, Consequence, Hold, LockTable, SessionId};
-use crate::raft::index::Index;
+use super::{Answer, Applying, Consequence, Hold, LockTable, SessionId};
 use locklab_contract::id::{ClientId, LockId, Owner};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -82,10 +81,9 @@ impl LockTable {
     /// Takes a release of a session that has a lock to read, or does not have it.
     pub(super) fn stop_reading(
         &mut self,
-        index: Index,
+        entry: &mut Applying,
         id: SessionId,
         lock: LockId,
-        then: &mut Vec<Consequence>,
     ) -> Answer {
         let Some(mut hold) = self.readers.remove(lock, id) else {
             return Answer::NotHeld;
@@ -95,8 +93,8 @@ impl LockTable {
             self.readers.insert(lock, hold);
         } else if let Some(session) = self.sessions.get_mut(&id) {
             session.holds.remove(&lock);
-            then.push(Consequence::Released(lock, session.owner));
-            self.free(index, lock, then);
+            entry.emit(Consequence::Released(lock, session.owner));
+            self.free(entry, lock);
         }
         Answer::Released
     }

@@ -26,7 +26,7 @@ impl RaftServer {
     pub(super) fn plan_checkpoints(
         &self,
         applied: &Operation,
-        then: &[Consequence],
+        consequences: &[Consequence],
         out: &mut Outbox,
     ) {
         if let Operation::Checkpoint(last) = applied
@@ -34,7 +34,7 @@ impl RaftServer {
         {
             self.plan_checkpoint(last.session, out);
         }
-        for consequence in then {
+        for consequence in consequences {
             if let Consequence::Prolonged(session, _) = consequence {
                 self.plan_checkpoint(*session, out);
             }

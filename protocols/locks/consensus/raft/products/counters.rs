@@ -19,8 +19,8 @@ impl RaftServer {
     }
 
     /// Deletes the counters of locks whose keys were deleted: by an operator, or with their sessions.
-    pub(super) fn delete_counters(&mut self, then: &[Consequence]) {
-        for consequence in then {
+    pub(super) fn delete_counters(&mut self, consequences: &[Consequence]) {
+        for consequence in consequences {
             match *consequence {
                 // ZooKeeper, the only product with sticky sessions, counts in the parent node.
                 Consequence::Deleted(lock, _) if !self.settings.sticky_sessions => {

@@ -11,12 +11,12 @@ use crate::raft::server::{Outbox, RaftServer, RaftTimer};
 
 impl RaftServer {
     /// Starts the delay of each lock that has expired.
-    pub(super) fn begin_lock_delays(&mut self, then: &[Consequence], out: &mut Outbox) {
+    pub(super) fn begin_lock_delays(&mut self, consequences: &[Consequence], out: &mut Outbox) {
         let delay = self.settings.lock_delay;
         if delay.is_zero() {
             return;
         }
-        for consequence in then {
+        for consequence in consequences {
             if let Consequence::Expired(lock, _) = consequence {
                 self.products.delayed.insert(*lock);
                 out.arm(RaftTimer::LockDelay(*lock), delay);
