@@ -44,7 +44,7 @@ impl RaftServer {
                     self.apply_operation(index, operation, &mut consequences, out)
                 }
                 Proposal::NoOp if self.leader().is_some_and(|leader| leader.first == index) => {
-                    self.restart_leases_with_products(out);
+                    self.restart_leases(out);
                 }
                 Proposal::NoOp | Proposal::Configuration(_) => {}
             }

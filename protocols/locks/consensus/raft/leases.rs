@@ -1,7 +1,7 @@
 //! The leader's part of the lock service: it replies to clients and times their sessions.
 //!
 //! The lock table has no clock. The leader keeps a timer for each session, and proposes the
-//! session's expiry when that timer fires.
+//! session's expiry when that timer fires. The `products_` hooks do nothing in the reference lock.
 
 use super::lock_table::{Consequence, Operation, SessionId};
 use super::log::{Index, Proposal};
@@ -20,7 +20,9 @@ impl RaftServer {
         consequences: &mut Vec<Consequence>,
         out: &mut Outbox,
     ) {
-        self.apply_with_products(index, operation, consequences, out);
+        self.products_before_apply(operation);
+        self.table.apply(index, operation, self.settings.service.rules().same_token, consequences);
+        self.products_after_apply(operation, consequences, out);
         for consequence in consequences.drain(..) {
             if self.is_leader() {
                 self.act_on(consequence, out);
@@ -92,15 +94,15 @@ impl RaftServer {
 
     /// Restarts every session's timer, once a new leader has applied all earlier entries.
     ///
-    /// The leader does not know when a session was last renewed, so by default `time_left` is the
-    /// full TTL. No session ends early, but each election can delay freeing a crashed owner's lock.
-    pub(super) fn restart_leases(
-        &self,
-        time_left: impl Fn(&Self, SessionId, &mut Outbox) -> Span,
-        out: &mut Outbox,
-    ) {
+    /// The leader does not know when a session was last renewed, so it allows a full lease from now.
+    /// Every renewal that an earlier leader answered was sent before now, so no lease ends early.
+    /// In exchange, each election can delay freeing a crashed owner's lock by up to one lease.
+    pub(super) fn restart_leases(&mut self, out: &mut Outbox) {
+        if self.settings.election_extension.is_some() {
+            return self.products_inherit_leases(out);
+        }
         for (id, session) in self.table.sessions() {
-            let time = time_left(self, id, out);
+            let time = self.products_resume(id, out).unwrap_or_else(|| self.session_time(id));
             let lease = Some(time.shortest);
             out.arm(RaftTimer::Session(id, session.version), time);
             let owner = session.owner;

@@ -12,9 +12,8 @@
 //! | `silent_leader` | slow detection of a failed leader | `leader_timeout` | ZooKeeper, Hazelcast |
 //! | `watch` | blocking queries | `blocking_queries` | Consul |
 //!
-//! The reference server cannot see their state or their functions. This file wraps its steps and
-//! its lock table, and can resume its leases after an election. `silent_leader` also exports the
-//! three decisions of the failure detector.
+//! The reference server cannot see their state. This file wraps its steps, and `leases` calls the
+//! `products_` hooks. `silent_leader` also exports the three decisions of the failure detector.
 
 mod checkpoints;
 mod counters;
@@ -26,7 +25,6 @@ mod silent_leader;
 mod watch;
 
 use super::lock_table::{Consequence, Operation, SessionId};
-use super::log::Index;
 use super::message::RaftMessage;
 use super::server::{Outbox, RaftServer, RaftTimer};
 use forwarding::Routes;
@@ -97,18 +95,14 @@ impl RaftServer {
         }
     }
 
-    /// Applies an operation to the lock table, and lets each mechanism react to its consequences.
-    pub(super) fn apply_with_products(
+    /// Lets each mechanism react to the consequences of an operation.
+    pub(super) fn products_after_apply(
         &mut self,
-        index: Index,
         operation: &Operation,
         consequences: &mut Vec<Consequence>,
         out: &mut Outbox,
     ) {
-        let rules = self.settings.service.rules();
-        self.create_counters(operation);
-        self.table.apply(index, operation, rules.same_token, consequences);
-        if !rules.grant_renews {
+        if !self.settings.service.rules().grant_renews {
             self.table.keep_deadlines(operation, consequences);
         }
         self.notify_watchers(consequences, out);
@@ -116,14 +110,6 @@ impl RaftServer {
         self.track_deadlines(consequences, out);
         self.plan_checkpoints(operation, consequences, out);
         self.begin_lock_delays(consequences, out);
-    }
-
-    /// Restarts the leases after an election, from what the product knows of their age.
-    pub(super) fn restart_leases_with_products(&mut self, out: &mut Outbox) {
-        match self.settings.election_extension {
-            Some(_) => self.inherit_deadlines(out),
-            None => self.restart_leases(Self::resume_from_checkpoint, out),
-        }
     }
 
     /// Returns the errors that other nodes get when this process dies.

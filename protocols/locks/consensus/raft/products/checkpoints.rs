@@ -13,13 +13,13 @@ use locklab_contract::contract::Span;
 impl RaftServer {
     /// Returns the time that a new leader gives a session: the remainder after its last checkpoint,
     /// plus an election timeout in which the client can find this leader, but at most the full TTL.
-    pub(super) fn resume_from_checkpoint(&self, session: SessionId, out: &mut Outbox) -> Span {
-        self.plan_checkpoint(session, out);
-        let count = self.table.checkpoint(session).map_or(0, |last| last.count);
-        let used = self.settings.checkpoint_every.unwrap_or_default().saturating_mul(count);
-        let full = self.session_time(session);
+    pub(in crate::raft) fn products_resume(&self, id: SessionId, out: &mut Outbox) -> Option<Span> {
+        let every = self.settings.checkpoint_every?;
+        self.plan_checkpoint(id, out);
+        let used = every.saturating_mul(self.table.checkpoint(id).map_or(0, |last| last.count));
+        let full = self.session_time(id);
         let less = used.min(full.shortest).saturating_sub(self.settings.election_timeout);
-        (full.shortest - less..=full.longest - less).into()
+        Some((full.shortest - less..=full.longest - less).into())
     }
 
     /// Begins the next interval of the sessions that an applied entry renewed, or took a checkpoint of.

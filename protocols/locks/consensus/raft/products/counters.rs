@@ -9,7 +9,7 @@ use crate::raft::server::{Outbox, RaftServer, RaftTimer};
 
 impl RaftServer {
     /// Creates the counters of the locks that an operation requests.
-    pub(super) fn create_counters(&mut self, operation: &Operation) {
+    pub(in crate::raft) fn products_before_apply(&mut self, operation: &Operation) {
         if self.settings.counter
             && let Operation::Command { request: RaftRequest::Acquire { locks, .. }, .. } =
                 operation

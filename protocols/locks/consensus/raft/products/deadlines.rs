@@ -44,7 +44,7 @@ impl RaftServer {
 
     /// Takes over the sessions as a new leader. Those that are overdue end at its first check, unless
     /// a renewal arrives before. Those that came from a snapshot have no deadline, and get the full time.
-    pub(super) fn inherit_deadlines(&mut self, out: &mut Outbox) {
+    pub(in crate::raft) fn products_inherit_leases(&mut self, out: &mut Outbox) {
         for (id, session) in self.table.sessions() {
             out.arm(RaftTimer::Session(id, session.version), self.settings.session_time());
         }
