@@ -86,7 +86,7 @@ enum Retry {
     /// Not at all: nothing waits for an answer.
     Never,
     /// After the request timeout.
-    InTime,
+    AfterTimeout,
     /// Within a heartbeat: the server that was asked knows of no leader.
     Soon,
     /// After a sleep between two rounds of connection attempts.
@@ -107,23 +107,23 @@ pub struct RaftClient {
     redirections: usize,
     retry: Retry,
     /// Set if any server has responded since the retry timer was armed.
-    heard: bool,
+    has_response: bool,
     connection: Connection,
-    standing: SessionState,
+    session: SessionState,
     attempts: Attempts,
     /// The number of the last command.
     sequence: Sequence,
-    asked: BTreeMap<Sequence, PendingRequest>,
-    /// The number of the last question.
-    question: u64,
-    /// Set while that question has no answer.
-    questioning: bool,
+    pending: BTreeMap<Sequence, PendingRequest>,
+    /// The number of the last query about a lock's holder.
+    query_number: u64,
+    /// Set while that query has no answer.
+    is_querying: bool,
     /// The locks that it holds, with the number of releases that free each.
     held: BTreeMap<LockId, u32>,
     /// The locks of an ended session, until the application is notified.
     lost: BTreeSet<LockId>,
-    /// The lock of which it asks whether it is still its own, and the number of the first question about that.
-    confirms: Option<(LockId, u64)>,
+    /// The lock whose ownership it is checking, and the number of the first query about it.
+    ownership_check: Option<(LockId, u64)>,
     /// The locks whose ownership the servers have recently confirmed.
     cached: BTreeSet<LockId>,
     /// The locks that it waits for or holds, if it uses blocking queries.
@@ -148,17 +148,17 @@ impl RaftClient {
             is_attached: false,
             redirections: 0,
             retry: Retry::Never,
-            heard: false,
+            has_response: false,
             connection: Connection::default(),
-            standing: SessionState::None,
+            session: SessionState::None,
             attempts: Attempts::default(),
             sequence: Sequence::default(),
-            asked: BTreeMap::new(),
-            question: 0,
-            questioning: false,
+            pending: BTreeMap::new(),
+            query_number: 0,
+            is_querying: false,
             held: BTreeMap::new(),
             lost: BTreeSet::new(),
-            confirms: None,
+            ownership_check: None,
             cached: BTreeSet::new(),
             watches: BTreeMap::new(),
             watch_number: 0,
@@ -170,7 +170,7 @@ impl RaftClient {
 
     /// Returns its session, if one is open.
     pub fn session(&self) -> Option<SessionId> {
-        match self.standing {
+        match self.session {
             SessionState::Open(session) => Some(session),
             _ => None,
         }
@@ -183,7 +183,7 @@ impl RaftClient {
 
     /// Returns its requests that are not over yet.
     pub fn asked(&self) -> &BTreeMap<Sequence, PendingRequest> {
-        &self.asked
+        &self.pending
     }
 
     /// Returns the locks that it holds, with the number of releases that free each.
@@ -196,7 +196,7 @@ impl RaftClient {
             RaftMessage::Redirect(leader) => return self.redirected(from, leader, fx),
             RaftMessage::Disconnected => return self.disconnected(from, fx),
             RaftMessage::WatchFailed(query) => return self.watch_failed(from, query, fx),
-            RaftMessage::StaleHolder(holder) => return self.learn_stale(holder, fx),
+            RaftMessage::StaleHolder(holder) => return self.on_stale_holder(holder, fx),
             RaftMessage::Reply(Reply::Opened { owner, attempt, session }) if owner == self.me => {
                 self.opened(attempt, session, fx);
             }
@@ -210,11 +210,11 @@ impl RaftClient {
             {
                 self.replied(sequence, answer, fx);
             }
-            RaftMessage::Holder(holder) => self.learn(holder, fx),
+            RaftMessage::Holder(holder) => self.on_holder(holder, fx),
             RaftMessage::Watched(holder) => self.watched(holder, fx),
             _ => {}
         }
-        self.heard = true;
+        self.has_response = true;
         self.connected(from, fx);
         self.redirections = 0;
         self.attach(from, fx);
@@ -239,8 +239,8 @@ impl Node for RaftClient {
                 RaftClientTimer::Renew if self.may_reconnect() => {
                     fx.arm(RaftClientTimer::Ping, Clock::Monotonic, Duration::ZERO);
                 }
-                RaftClientTimer::Renew | RaftClientTimer::Ping => self.renew_in_time(fx),
-                RaftClientTimer::Validity(number) => self.outdated(number, fx),
+                RaftClientTimer::Renew | RaftClientTimer::Ping => self.renew(fx),
+                RaftClientTimer::Validity(number) => self.validity_ended(number, fx),
                 RaftClientTimer::Query => self.query(fx),
                 RaftClientTimer::GiveUp(sequence) => self.give_up(sequence, fx),
                 RaftClientTimer::Cached(lock) => _ = self.cached.remove(&lock),

@@ -20,20 +20,20 @@ impl RaftClient {
         if self.cached.contains(&lock) && self.held.contains_key(&lock) {
             return fx.notify(LockEvent::Confirmed { lock });
         }
-        self.confirms = Some((lock, self.question + 1));
+        self.ownership_check = Some((lock, self.query_number + 1));
         if !self.settings.stale_reads {
             return self.query(fx);
         }
-        self.question += 1;
+        self.query_number += 1;
         let own = ServerId::at(self.me.client.index() % self.servers);
-        fx.send(own, RaftMessage::StaleQuery(Query { number: self.question, lock }));
+        fx.send(own, RaftMessage::StaleQuery(Query { number: self.query_number, lock }));
         fx.arm(RaftClientTimer::Query, Clock::Monotonic, self.settings.request_timeout);
     }
 
     /// Accepts its own server's confirmation of ownership. A denial may only mean that the server
     /// lags, so the client then queries the leader.
-    pub(super) fn learn_stale(&mut self, Holder { number, lock, holder }: Holder, fx: &mut Fx) {
-        if self.confirms != Some((lock, number)) {
+    pub(super) fn on_stale_holder(&mut self, Holder { number, lock, holder }: Holder, fx: &mut Fx) {
+        if self.ownership_check != Some((lock, number)) {
             return;
         }
         if holder.is_some_and(|(_, session, ..)| self.session() == Some(session)) {
@@ -54,7 +54,7 @@ impl RaftClient {
     /// Notifies the application whether it owns the lock. The next renewal reveals an ended
     /// session.
     pub(super) fn confirmed(&mut self, lock: LockId, is_mine: bool, fx: &mut Fx) {
-        self.confirms = None;
+        self.ownership_check = None;
         if is_mine {
             self.cache(lock, fx);
             fx.notify(LockEvent::Confirmed { lock });

@@ -72,7 +72,7 @@ impl RaftClient {
         if self.may_reconnect() {
             self.retry = Retry::AfterSleep;
             // If only the client was paused, the handshake succeeds at once.
-            self.heard = self.attempts.unanswered.is_none();
+            self.has_response = self.attempts.unanswered.is_none();
             let sleep = Duration::ZERO..=self.settings.reconnect_delay;
             fx.arm(RaftClientTimer::Retry, Clock::Monotonic, sleep);
         }

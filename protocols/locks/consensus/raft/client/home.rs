@@ -47,7 +47,7 @@ impl RaftClient {
     /// not see when the work has stopped. It releases them at the next acquire, or after the third
     /// of the session timeout that a holder has after `SUSPENDED` in a partition.
     fn suspend_holds(&mut self, fx: &mut Fx) {
-        self.confirms = None;
+        self.ownership_check = None;
         for (lock, depth) in std::mem::take(&mut self.held) {
             fx.notify(LockEvent::Lost { lock });
             self.outage.suspended.extend((0..depth).map(|_| lock));
@@ -59,7 +59,7 @@ impl RaftClient {
     /// Releases the locks whose work the listener has stopped.
     pub(super) fn release_suspended(&mut self, fx: &mut Fx) {
         for lock in std::mem::take(&mut self.outage.suspended) {
-            let release = self.ask(PendingRequest::Release(lock), fx);
+            let release = self.submit(PendingRequest::Release(lock), fx);
             self.unreported.insert(release);
         }
     }
@@ -67,7 +67,7 @@ impl RaftClient {
     /// Returns true if a release that the application did not request is pending for one of these
     /// locks. The application's thread is blocked in it, so its next acquire cannot overtake it.
     pub(super) fn is_unlocking(&self, locks: &LockSet) -> bool {
-        let mut pending = self.unreported.iter().filter_map(|sequence| self.asked.get(sequence));
+        let mut pending = self.unreported.iter().filter_map(|sequence| self.pending.get(sequence));
         pending.any(
             |it| matches!(it, PendingRequest::Release(lock) if locks.iter().any(|it| it == *lock)),
         )
@@ -75,7 +75,7 @@ impl RaftClient {
 
     /// Sends the acquires that have waited for the release of this lock.
     pub(super) fn resume_acquires(&self, lock: LockId, fx: &mut Fx) {
-        for (sequence, request) in &self.asked {
+        for (sequence, request) in &self.pending {
             if matches!(request, PendingRequest::Acquire(locks) if locks.iter().any(|it| it == lock))
             {
                 self.send(*sequence, fx);

@@ -27,11 +27,11 @@ impl RaftClient {
         if self.held.is_empty() && self.lost.is_empty() {
             return acquires;
         }
-        for (sequence, request) in self.asked.clone() {
+        for (sequence, request) in self.pending.clone() {
             if let PendingRequest::Acquire(locks) | PendingRequest::Waits(locks) = request
                 && self.ignores_loss(&locks)
             {
-                self.asked.remove(&sequence);
+                self.pending.remove(&sequence);
                 fx.disarm(RaftClientTimer::GiveUp(sequence));
                 acquires.push(locks);
             }

@@ -37,7 +37,7 @@ impl RaftClient {
         };
         let waits = self.settings.keeps_waiting
             && self.settings.abandons_after().is_some()
-            && (!self.held.is_empty() || self.asked.iter().any(uses));
+            && (!self.held.is_empty() || self.pending.iter().any(uses));
         self.outage.is_unrenewed |= waits;
         waits
     }
@@ -45,14 +45,14 @@ impl RaftClient {
     /// Records the acquires that are in flight as the connection closes. Curator continues such an
     /// acquire in its next session, with the node that it created in this one (`LockInternals`).
     pub(super) fn record_interrupted_acquires(&mut self) {
-        let pending = self.asked.iter();
+        let pending = self.pending.iter();
         let acquires = pending.filter(|(_, request)| matches!(request, PendingRequest::Acquire(_)));
         self.outage.interrupted.extend(acquires.map(|(sequence, _)| *sequence));
     }
 
     /// Repeats the waiting acquires in place of a renewal, to find out if the session has expired.
     pub(super) fn poll_session(&mut self, fx: &mut Fx) {
-        for request in self.asked.values_mut() {
+        for request in self.pending.values_mut() {
             if let PendingRequest::Waits(locks) = request {
                 *request = PendingRequest::Acquire(locks.clone());
             }
@@ -64,7 +64,7 @@ impl RaftClient {
     /// Starts the timeout of each pending release, because a server has no leader.
     pub(super) fn limit_releases(&mut self, fx: &mut Fx) {
         let Some(timeout) = self.settings.release_timeout else { return };
-        for (sequence, request) in &self.asked {
+        for (sequence, request) in &self.pending {
             if matches!(request, PendingRequest::Release(_))
                 && self.outage.limited.insert(*sequence)
             {
@@ -104,7 +104,7 @@ impl RaftClient {
         for (release, lock) in self.outage.stranded.clone() {
             if locks.iter().any(|wanted| wanted == lock) {
                 self.outage.stranded.remove(&release);
-                self.asked.insert(release, PendingRequest::Release(lock));
+                self.pending.insert(release, PendingRequest::Release(lock));
                 self.unreported.insert(release);
                 self.send(release, fx);
             }

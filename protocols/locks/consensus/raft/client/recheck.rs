@@ -16,11 +16,11 @@ impl RaftClient {
     pub(super) fn replied(&mut self, sequence: Sequence, answer: Answer, fx: &mut Fx) {
         let rechecks = self.settings.rechecks_grant && matches!(answer, Answer::Granted { .. });
         let renews = self.settings.rechecks_every_grant;
-        match self.asked.get(&sequence).filter(|_| rechecks) {
+        match self.pending.get(&sequence).filter(|_| rechecks) {
             Some(PendingRequest::Acquire(locks) | PendingRequest::Waits(locks))
                 if self.rechecks_by_query() =>
             {
-                self.asked.insert(sequence, PendingRequest::Waits(locks.clone()));
+                self.pending.insert(sequence, PendingRequest::Waits(locks.clone()));
                 self.query(fx);
             }
             Some(PendingRequest::Acquire(_) | PendingRequest::Waits(_)) if renews => {
@@ -28,7 +28,7 @@ impl RaftClient {
             }
             // The reply to the repeated request is the grant, or that the session is gone.
             Some(PendingRequest::Waits(locks)) => {
-                self.asked.insert(sequence, PendingRequest::Acquire(locks.clone()));
+                self.pending.insert(sequence, PendingRequest::Acquire(locks.clone()));
                 self.send(sequence, fx);
                 self.retry_later(fx);
             }

@@ -22,7 +22,7 @@ impl RaftClient {
                 self.wait_for(locks.only(), fx);
             }
             Command::Acquire { locks } => {
-                let sequence = self.ask(PendingRequest::Acquire(locks), fx);
+                let sequence = self.submit(PendingRequest::Acquire(locks), fx);
                 if !self.settings.acquire_timeout.is_zero() {
                     let timeout = self.settings.acquire_timeout;
                     fx.arm(RaftClientTimer::GiveUp(sequence), Clock::Monotonic, timeout);
@@ -40,17 +40,17 @@ impl RaftClient {
                     self.held.remove(&lock);
                     self.unwatch(lock, fx);
                 }
-                self.ask(PendingRequest::Release(lock), fx);
+                self.submit(PendingRequest::Release(lock), fx);
             }
         }
     }
 
     /// Makes a request under a new number.
-    pub(super) fn ask(&mut self, asked: PendingRequest, fx: &mut Fx) -> Sequence {
+    pub(super) fn submit(&mut self, pending: PendingRequest, fx: &mut Fx) -> Sequence {
         self.sequence = Sequence(self.sequence.0 + 1);
         let sequence = self.sequence;
-        self.asked.insert(sequence, asked);
-        if self.standing == SessionState::None {
+        self.pending.insert(sequence, pending);
+        if self.session == SessionState::None {
             self.open(fx);
         }
         self.send(sequence, fx);
@@ -60,10 +60,10 @@ impl RaftClient {
 
     /// Sends a command, or sends it again under the same number.
     pub(super) fn send(&self, sequence: Sequence, fx: &mut Fx) {
-        let SessionState::Open(session) = self.standing else {
+        let SessionState::Open(session) = self.session else {
             return;
         };
-        let request = match self.asked.get(&sequence) {
+        let request = match self.pending.get(&sequence) {
             Some(PendingRequest::Acquire(locks)) if self.is_unlocking(locks) => return,
             Some(PendingRequest::Acquire(locks)) => RaftRequest::Acquire {
                 locks: locks.clone(),
@@ -73,18 +73,19 @@ impl RaftClient {
             Some(PendingRequest::Cancel(acquire)) => RaftRequest::Cancel { acquire: *acquire },
             Some(PendingRequest::Waits(_) | PendingRequest::GivenUp(_)) | None => return,
         };
-        let first = self.asked.keys().take(1).chain(self.outage.stranded.keys()).min();
+        let first = self.pending.keys().take(1).chain(self.outage.stranded.keys()).min();
         let answered_below = first.copied().unwrap_or(sequence);
         let owner = self.me;
         let command = Operation::Command { owner, session, sequence, answered_below, request };
         self.transmit(self.leader, RaftMessage::Propose(command), fx);
     }
 
+    /// Completes a request with its answer. A grant reaches the application here.
     pub(super) fn answered(&mut self, sequence: Sequence, answer: Answer, fx: &mut Fx) {
-        let Some(asked) = self.asked.get(&sequence).cloned() else {
+        let Some(pending) = self.pending.get(&sequence).cloned() else {
             return;
         };
-        match (asked, answer) {
+        match (pending, answer) {
             (
                 PendingRequest::Acquire(locks)
                 | PendingRequest::Waits(locks)
@@ -115,7 +116,7 @@ impl RaftClient {
                 self.resume_acquires(lock, fx);
             }
             (PendingRequest::Acquire(locks), Answer::Queued) => {
-                self.asked.insert(sequence, PendingRequest::Waits(locks));
+                self.pending.insert(sequence, PendingRequest::Waits(locks));
                 if self.settings.acquire_timeout.is_zero() {
                     return self.give_up(sequence, fx);
                 }
@@ -141,7 +142,7 @@ impl RaftClient {
             }
             // This is the answer to the acquire: cancelled, or decided before.
             (PendingRequest::Cancel(acquire), answer) => {
-                self.asked.remove(&sequence);
+                self.pending.remove(&sequence);
                 self.answered(acquire, answer, fx);
             }
             _ => {}
@@ -149,7 +150,7 @@ impl RaftClient {
     }
 
     pub(super) fn finish_request(&mut self, sequence: Sequence, fx: &mut Fx) {
-        self.asked.remove(&sequence);
+        self.pending.remove(&sequence);
         self.outage.limited.remove(&sequence);
         self.outage.interrupted.remove(&sequence);
         fx.disarm(RaftClientTimer::GiveUp(sequence));
@@ -157,21 +158,21 @@ impl RaftClient {
 
     /// Gives up an acquire after its timeout. The log decides if it was granted before.
     pub(super) fn give_up(&mut self, sequence: Sequence, fx: &mut Fx) {
-        let Some(asked) = self.asked.get(&sequence).cloned() else {
+        let Some(pending) = self.pending.get(&sequence).cloned() else {
             return;
         };
-        if let PendingRequest::Release(lock) = asked {
+        if let PendingRequest::Release(lock) = pending {
             return self.fail_release(sequence, lock, fx);
         }
-        let (PendingRequest::Acquire(locks) | PendingRequest::Waits(locks)) = asked else {
+        let (PendingRequest::Acquire(locks) | PendingRequest::Waits(locks)) = pending else {
             return;
         };
         if self.session().is_some() {
-            self.asked.insert(sequence, PendingRequest::GivenUp(locks));
-            self.ask(PendingRequest::Cancel(sequence), fx);
+            self.pending.insert(sequence, PendingRequest::GivenUp(locks));
+            self.submit(PendingRequest::Cancel(sequence), fx);
         } else {
             // It was never sent.
-            self.asked.remove(&sequence);
+            self.pending.remove(&sequence);
             for lock in locks.iter() {
                 fx.notify(LockEvent::Refused { lock, definite: true });
             }
@@ -181,28 +182,33 @@ impl RaftClient {
     /// Queries the holder of a lock that it waits for, because the grant or the leader that would
     /// send it may have been lost.
     pub(super) fn query(&mut self, fx: &mut Fx) {
-        let waits = self.asked.values().find_map(|asked| match asked {
+        let waits = self.pending.values().find_map(|pending| match pending {
             PendingRequest::Waits(locks) => locks.iter().next(),
             _ => None,
         });
-        let Some(lock) = self.confirms.map(|(lock, _)| lock).or(waits) else {
-            self.questioning = false;
+        let Some(lock) = self.ownership_check.map(|(lock, _)| lock).or(waits) else {
+            self.is_querying = false;
             return;
         };
-        self.question += 1;
-        self.questioning = true;
-        self.transmit(self.leader, RaftMessage::Query(Query { number: self.question, lock }), fx);
+        self.query_number += 1;
+        self.is_querying = true;
+        self.transmit(
+            self.leader,
+            RaftMessage::Query(Query { number: self.query_number, lock }),
+            fx,
+        );
         fx.arm(RaftClientTimer::Query, Clock::Monotonic, self.settings.query_every);
         self.retry_later(fx);
     }
 
-    pub(super) fn learn(&mut self, Holder { number, lock, holder }: Holder, fx: &mut Fx) {
-        // Servers may take longer than until the question is repeated, and an answer to any of them will do.
-        let confirms = self.confirms.is_some_and(|(asked, first)| asked == lock && number >= first);
-        if number != self.question && !confirms {
+    pub(super) fn on_holder(&mut self, Holder { number, lock, holder }: Holder, fx: &mut Fx) {
+        // An ownership check accepts the answer to any of its queries, because a server may be slow.
+        let confirms =
+            self.ownership_check.is_some_and(|(id, first)| id == lock && number >= first);
+        if number != self.query_number && !confirms {
             return;
         }
-        self.questioning = false;
+        self.is_querying = false;
         let mine = holder
             .filter(|(owner, session, ..)| *owner == self.me && self.session() == Some(*session));
         if confirms {

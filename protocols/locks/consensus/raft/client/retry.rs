@@ -31,9 +31,9 @@ impl RaftClient {
             }
             // No server leads, or not yet. A new leader makes itself known within a heartbeat, and
             // a renewal must not wait for longer: nor for each question that is answered like that.
-            _ if self.retry == Retry::InTime => {
+            _ if self.retry == Retry::AfterTimeout => {
                 self.retry = Retry::Soon;
-                self.heard = false;
+                self.has_response = false;
                 fx.arm(RaftClientTimer::Retry, Clock::Monotonic, self.settings.heartbeat);
             }
             _ => {}
@@ -42,19 +42,19 @@ impl RaftClient {
 
     /// Returns true if anything waits for an answer.
     fn is_waiting(&self) -> bool {
-        let unanswered = |asked: &PendingRequest| {
-            !matches!(asked, PendingRequest::Waits(_) | PendingRequest::GivenUp(_))
+        let unanswered = |pending: &PendingRequest| {
+            !matches!(pending, PendingRequest::Waits(_) | PendingRequest::GivenUp(_))
         };
         self.attempts.unanswered.is_some()
-            || self.questioning
-            || self.asked.values().any(unanswered)
+            || self.is_querying
+            || self.pending.values().any(unanswered)
             || self.watches.values().any(Watch::awaits_response)
     }
 
     pub(super) fn retry_later(&mut self, fx: &mut Fx) {
         if self.retry == Retry::Never {
-            self.retry = Retry::InTime;
-            self.heard = false;
+            self.retry = Retry::AfterTimeout;
+            self.has_response = false;
             fx.arm(RaftClientTimer::Retry, Clock::Monotonic, self.settings.request_timeout);
         }
     }
@@ -67,7 +67,7 @@ impl RaftClient {
         if !self.is_waiting() {
             return;
         }
-        if !self.heard {
+        if !self.has_response {
             self.connection.is_down =
                 self.settings.handshakes && self.session().is_some() && !self.connection.is_kept;
             self.move_to(ServerId::at((self.leader.index() + 1) % self.servers));
@@ -89,11 +89,11 @@ impl RaftClient {
     }
 
     pub(super) fn send_all(&mut self, fx: &mut Fx) {
-        let unanswered: Vec<Sequence> = self.asked.keys().copied().collect();
+        let unanswered: Vec<Sequence> = self.pending.keys().copied().collect();
         for sequence in unanswered {
             self.send(sequence, fx);
         }
-        if self.questioning {
+        if self.is_querying {
             self.query(fx);
         }
         self.resend_watches(true, fx);

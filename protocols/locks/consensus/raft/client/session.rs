@@ -32,13 +32,13 @@ pub(super) struct Attempts {
     /// The attempt from which the session's time counts.
     relied_on: u64,
     /// The session that it had before.
-    given_up: Option<SessionId>,
+    abandoned: Option<SessionId>,
     /// The last attempt, while it has no answer.
     pub(super) unanswered: Option<u64>,
 }
 
 impl RaftClient {
-    /// Makes a new attempt. For a careful client its time counts from now, however late it is answered.
+    /// Opens or renews the session. The reference client counts from now, however late the reply is.
     pub(super) fn attempt(&mut self, fx: &mut Fx) {
         let attempts = &mut self.attempts;
         attempts.last += 1;
@@ -64,10 +64,10 @@ impl RaftClient {
             return;
         };
         let owner = self.me;
-        let operation = match self.standing {
+        let operation = match self.session {
             SessionState::None => return,
             SessionState::Opening => {
-                let instead_of = self.attempts.given_up;
+                let instead_of = self.attempts.abandoned;
                 let instead_of = instead_of.filter(|_| self.settings.ends_old_session);
                 let (attempt, lease) = (number, self.settings.lease);
                 match self.settings.client_sets_lease {
@@ -84,12 +84,12 @@ impl RaftClient {
     }
 
     pub(super) fn open(&mut self, fx: &mut Fx) {
-        self.standing = SessionState::Opening;
+        self.session = SessionState::Opening;
         self.attempt(fx);
     }
 
-    pub(super) fn renew_in_time(&mut self, fx: &mut Fx) {
-        match self.standing {
+    pub(super) fn renew(&mut self, fx: &mut Fx) {
+        match self.session {
             SessionState::Open(_) if self.outage.is_unrenewed => self.poll_session(fx),
             SessionState::Open(_) => self.attempt(fx),
             // A short session may take longer to open than until its first renewal, and must not go without.
@@ -103,12 +103,12 @@ impl RaftClient {
     /// Begins to use a new session, or closes it at once if its attempt is no longer valid.
     pub(super) fn opened(&mut self, attempt: u64, session: SessionId, fx: &mut Fx) {
         // A restarted leader repeats old replies. An abandoned session may still have a working holder.
-        let is_abandoned = self.leaves_sessions_open() && self.attempts.given_up == Some(session);
-        if self.standing == SessionState::Open(session) || is_abandoned {
+        let is_abandoned = self.leaves_sessions_open() && self.attempts.abandoned == Some(session);
+        if self.session == SessionState::Open(session) || is_abandoned {
             return;
         }
-        if self.standing == SessionState::Opening && self.attempts.valid.contains(&attempt) {
-            self.standing = SessionState::Open(session);
+        if self.session == SessionState::Opening && self.attempts.valid.contains(&attempt) {
+            self.session = SessionState::Open(session);
             self.rely_on(attempt, fx);
             if self.attempts.unanswered.is_some() {
                 // The reply was so late that its validity ends soon.
@@ -121,7 +121,7 @@ impl RaftClient {
     }
 
     pub(super) fn alive(&mut self, session: SessionId, number: u64, fx: &mut Fx) {
-        if self.standing == SessionState::Open(session) && self.attempts.valid.contains(&number) {
+        if self.session == SessionState::Open(session) && self.attempts.valid.contains(&number) {
             self.rely_on(number, fx);
             if !self.settings.renewal_tick.is_zero() {
                 fx.arm(RaftClientTimer::Renew, Clock::Monotonic, self.settings.renew_every());
@@ -165,9 +165,9 @@ impl RaftClient {
     }
 
     /// Ends the validity of an attempt, and of the session if that relies on it.
-    pub(super) fn outdated(&mut self, number: u64, fx: &mut Fx) {
+    pub(super) fn validity_ended(&mut self, number: u64, fx: &mut Fx) {
         self.attempts.valid.remove(&number);
-        if let SessionState::Open(session) = self.standing
+        if let SessionState::Open(session) = self.session
             && self.attempts.relied_on == number
         {
             if self.waits_without_renewals() {
@@ -199,13 +199,13 @@ impl RaftClient {
     /// Abandons a session that has or may have expired, with all its requests.
     pub(super) fn lose_session(&mut self, fx: &mut Fx) {
         let acquires = self.take_surviving_acquires(fx);
-        let is_in_use = self.confirms.is_some() || !self.asked.is_empty();
-        self.attempts.given_up = self.session();
-        self.standing = SessionState::None;
+        let is_in_use = self.ownership_check.is_some() || !self.pending.is_empty();
+        self.attempts.abandoned = self.session();
+        self.session = SessionState::None;
         self.connection.stream = None;
         self.outage = Outage::default();
         self.unconfirmed.clear();
-        self.confirms = None;
+        self.ownership_check = None;
         for number in std::mem::take(&mut self.attempts.valid) {
             fx.disarm(RaftClientTimer::Validity(number));
         }
@@ -213,7 +213,7 @@ impl RaftClient {
         fx.disarm(RaftClientTimer::Renew);
         fx.disarm(RaftClientTimer::Query);
         self.attempts.unanswered = None;
-        self.questioning = false;
+        self.is_querying = false;
         self.lost.extend(std::mem::take(&mut self.held).into_keys());
         let (has_listener, delay) =
             (self.settings.belief() != Belief::UntilUsed, self.settings.listener_delay);
@@ -224,8 +224,8 @@ impl RaftClient {
         }
         self.end_watches(fx);
         let unreported = std::mem::take(&mut self.unreported);
-        for (sequence, asked) in std::mem::take(&mut self.asked) {
-            match asked {
+        for (sequence, pending) in std::mem::take(&mut self.pending) {
+            match pending {
                 PendingRequest::Acquire(locks)
                 | PendingRequest::Waits(locks)
                 | PendingRequest::GivenUp(locks) => {

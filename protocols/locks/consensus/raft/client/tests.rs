@@ -164,7 +164,7 @@ fn a_lost_grant_is_recovered_by_a_query() {
     let granted = ["Granted { lock: LockId(1), token: Some(Token(9)) }"];
     for (owner, session, learns) in [(before, 7, false), (me, 6, false), (me, 7, true)] {
         assert_eq!(harness.step(Input::Fired(RaftClientTimer::Query)).len(), 1);
-        let number = harness.0.question;
+        let number = harness.0.query_number;
         let nothing: [String; 0] = [];
         assert_eq!(harness.hears(1, holder(number - 1, me, 7)), nothing, "an older question");
         let heard = harness.hears(1, holder(number, owner, session));

@@ -80,10 +80,11 @@ impl RaftClient {
         if self.watches.contains_key(&lock) {
             return fx.notify(LockEvent::Refused { lock, definite: true });
         }
-        if self.standing == SessionState::None {
+        if self.session == SessionState::None {
             self.open(fx);
         }
-        let unlocks = self.asked.values().any(|asked| *asked == PendingRequest::Release(lock));
+        let unlocks =
+            self.pending.values().any(|pending| *pending == PendingRequest::Release(lock));
         let stage = if unlocks { Stage::Unlocking } else { Stage::Waiting };
         let watch = Watch { stage, number: 0, server: self.leader, answered: false, reconnects: 0 };
         self.watches.insert(lock, watch);
@@ -99,7 +100,7 @@ impl RaftClient {
         fx.disarm(RaftClientTimer::Watch(lock));
         match stage {
             Stage::Waiting | Stage::Rejected | Stage::Holding => self.send_watch(lock, fx),
-            Stage::Acquiring => _ = self.ask(PendingRequest::Acquire(lock.into()), fx),
+            Stage::Acquiring => _ = self.submit(PendingRequest::Acquire(lock.into()), fx),
             Stage::Delayed => {
                 fx.arm(RaftClientTimer::Watch(lock), Clock::Monotonic, LOCK_RETRY_TIME);
             }
@@ -247,9 +248,9 @@ impl RaftClient {
     fn abandon(&mut self, lock: LockId, fx: &mut Fx) {
         self.unwatch(lock, fx);
         self.held.remove(&lock);
-        self.confirms.take_if(|(confirmed, _)| *confirmed == lock);
+        self.ownership_check.take_if(|(confirmed, _)| *confirmed == lock);
         fx.notify(LockEvent::Lost { lock });
-        let release = self.ask(PendingRequest::Release(lock), fx);
+        let release = self.submit(PendingRequest::Release(lock), fx);
         self.unreported.insert(release);
     }
 
