@@ -7,36 +7,29 @@
 //! all its locks and requests, notifies its application once, and opens a new session.
 //!
 //! The reference client is `requests`, `retry` and `session`, and `confirm` for ownership checks.
-//! The other modules imitate real client libraries, and do nothing with the default settings.
+//! `products` imitates real client libraries. With the default settings its state affects nothing,
+//! and a function `f_with_products` is the same as `f`.
 
 mod confirm;
-mod connection;
-mod home;
-mod loss;
-mod outage;
-mod recheck;
+pub(super) mod products;
 mod requests;
 mod retry;
 mod session;
 #[cfg(test)]
 mod tests;
-pub(super) mod watch;
 
-use self::connection::Connection;
-use self::outage::Outage;
+use self::products::Products;
 use self::session::{Attempts, SessionState};
-use self::watch::Watch;
-use super::lock_table::{Answer, Operation, Reply, Sequence, SessionId};
+use super::lock_table::{Operation, Reply, Sequence, SessionId};
 use super::message::RaftMessage;
 use super::node_settings::NodeSettings;
 use super::settings::RaftSettings;
-use locklab_contract::contract::{Clock, Effects, Input, InputOf, LockSet, Node, OperatorAct};
+use locklab_contract::contract::{Command, Effects, Input, InputOf, LockSet, Node, OperatorAct};
 use locklab_contract::id::{ClientId, LockId, NodeId, Owner, ServerId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
-/// The timers of a client, all on its monotonic clock.
+/// The timers of a client, all on its monotonic clock. Only products use those from `Cached` on.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum RaftClientTimer {
     /// The next repetition of everything that was not answered.
@@ -101,14 +94,11 @@ pub struct RaftClient {
     me: Owner,
     /// The server that it asks.
     leader: ServerId,
-    /// Set while a sticky session is bound to that server.
-    is_attached: bool,
     /// The number of redirections that it has followed since it last waited.
     redirections: usize,
     retry: Retry,
     /// Set if any server has responded since the retry timer was armed.
     has_response: bool,
-    connection: Connection,
     session: SessionState,
     attempts: Attempts,
     /// The number of the last command.
@@ -124,16 +114,7 @@ pub struct RaftClient {
     lost: BTreeSet<LockId>,
     /// The lock whose ownership it is checking, and the number of the first query about it.
     ownership_check: Option<(LockId, u64)>,
-    /// The locks whose ownership the servers have recently confirmed.
-    cached: BTreeSet<LockId>,
-    /// The locks that it waits for or holds, if it uses blocking queries.
-    watches: BTreeMap<LockId, Watch>,
-    watch_number: u64,
-    /// The releases that the application did not request, and is not notified of.
-    unreported: BTreeSet<Sequence>,
-    outage: Outage,
-    /// The grants that wait for a renewal, each with the first attempt that confirms it.
-    unconfirmed: BTreeMap<Sequence, (u64, Answer)>,
+    products: Products,
 }
 
 type Fx = Effects<RaftClient>;
@@ -145,11 +126,9 @@ impl RaftClient {
             servers,
             me: Owner::first(id),
             leader: ServerId::at(id.index() % servers),
-            is_attached: false,
             redirections: 0,
             retry: Retry::Never,
             has_response: false,
-            connection: Connection::default(),
             session: SessionState::None,
             attempts: Attempts::default(),
             sequence: Sequence::default(),
@@ -159,12 +138,7 @@ impl RaftClient {
             held: BTreeMap::new(),
             lost: BTreeSet::new(),
             ownership_check: None,
-            cached: BTreeSet::new(),
-            watches: BTreeMap::new(),
-            watch_number: 0,
-            unreported: BTreeSet::new(),
-            outage: Outage::default(),
-            unconfirmed: BTreeMap::new(),
+            products: Products::default(),
         }
     }
 
@@ -191,24 +165,36 @@ impl RaftClient {
         &self.held
     }
 
+    fn handle(&mut self, input: InputOf<Self>, fx: &mut Fx) {
+        match input {
+            Input::Started(incarnation) => self.me.incarnation = incarnation,
+            Input::Command(Command::Acquire { locks }) => self.acquire(locks, fx),
+            Input::Command(Command::Release { lock }) => self.release(lock, fx),
+            Input::Message { from: NodeId::Server(from), body } => self.on_message(from, body, fx),
+            Input::Fired(RaftClientTimer::Retry) => self.retry(fx),
+            Input::Fired(RaftClientTimer::Renew) => self.renew(fx),
+            Input::Fired(RaftClientTimer::Validity(number)) => self.validity_ended(number, fx),
+            Input::Fired(RaftClientTimer::Query) => self.query(fx),
+            Input::Fired(RaftClientTimer::GiveUp(sequence)) => self.give_up(sequence, fx),
+            _ => {}
+        }
+    }
+
     fn on_message(&mut self, from: ServerId, body: RaftMessage, fx: &mut Fx) {
         match body {
             RaftMessage::Redirect(leader) => return self.redirected(from, leader, fx),
-            RaftMessage::Disconnected => return self.disconnected(from, fx),
-            RaftMessage::WatchFailed(query) => return self.watch_failed(from, query, fx),
             RaftMessage::StaleHolder(holder) => return self.on_stale_holder(holder, fx),
             RaftMessage::Reply(Reply::Opened { owner, attempt, session }) if owner == self.me => {
                 self.opened(attempt, session, fx);
             }
-            RaftMessage::Reply(Reply::Alive { .. }) if self.has_timed_out() => return,
             RaftMessage::Reply(Reply::Alive { session, number }) => self.alive(session, number, fx),
             RaftMessage::Reply(Reply::Gone { session }) if self.session() == Some(session) => {
-                self.session_gone(fx);
+                self.lose_session_with_products(fx);
             }
             RaftMessage::Reply(Reply::Answer { session, sequence, answer })
                 if self.session() == Some(session) =>
             {
-                self.replied(sequence, answer, fx);
+                self.answered_with_products(sequence, answer, fx);
             }
             RaftMessage::Holder(holder) => self.on_holder(holder, fx),
             RaftMessage::Watched(holder) => self.watched(holder, fx),
@@ -228,30 +214,7 @@ impl Node for RaftClient {
     type Disk = ();
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
-        match input {
-            Input::Started(incarnation) => self.me.incarnation = incarnation,
-            Input::Command(command) => self.command(command, fx),
-            Input::Message { .. } if self.is_asleep() => {}
-            Input::Message { from: NodeId::Server(from), body } => self.on_message(from, body, fx),
-            Input::Drawn(jitter) => self.sleep(jitter, fx),
-            Input::Fired(timer) => match timer {
-                RaftClientTimer::Retry => self.retry(fx),
-                RaftClientTimer::Renew if self.may_reconnect() => {
-                    fx.arm(RaftClientTimer::Ping, Clock::Monotonic, Duration::ZERO);
-                }
-                RaftClientTimer::Renew | RaftClientTimer::Ping => self.renew(fx),
-                RaftClientTimer::Validity(number) => self.validity_ended(number, fx),
-                RaftClientTimer::Query => self.query(fx),
-                RaftClientTimer::GiveUp(sequence) => self.give_up(sequence, fx),
-                RaftClientTimer::Cached(lock) => _ = self.cached.remove(&lock),
-                RaftClientTimer::Watch(lock) => self.watch_again(lock, fx),
-                RaftClientTimer::ReadTimeout => self.read_timed_out(fx),
-                RaftClientTimer::Listener => self.report_losses(fx),
-                RaftClientTimer::Failover => self.is_attached = false,
-                RaftClientTimer::Unlock => self.release_suspended(fx),
-            },
-            _ => {}
-        }
+        self.handle_with_products(input, fx);
     }
 
     fn ask_owner(&mut self, lock: LockId, fx: &mut Effects<Self>) {

@@ -1,6 +1,6 @@
 //! The promises of the lock services on the log, and their assumptions.
 
-use super::client::watch::{LOCK_RETRY_TIME, LOCK_WAIT_TIME};
+use super::client::products::watch::{LOCK_RETRY_TIME, LOCK_WAIT_TIME};
 use super::service::Belief;
 use super::settings::RaftSettings;
 use super::tolerances::CONTENDERS;

@@ -17,7 +17,7 @@ impl RaftClient {
         if self.lost.contains(&lock) {
             return self.report_losses(fx);
         }
-        if self.cached.contains(&lock) && self.held.contains_key(&lock) {
+        if self.products.cached.contains(&lock) && self.held.contains_key(&lock) {
             return fx.notify(LockEvent::Confirmed { lock });
         }
         self.ownership_check = Some((lock, self.query_number + 1));
@@ -46,7 +46,7 @@ impl RaftClient {
     /// Remembers for a while that a lock is its own, if it has a cache.
     pub(super) fn cache(&mut self, lock: LockId, fx: &mut Fx) {
         if !self.settings.owner_cache.is_zero() {
-            self.cached.insert(lock);
+            self.products.cached.insert(lock);
             fx.arm(RaftClientTimer::Cached(lock), Clock::Monotonic, self.settings.owner_cache);
         }
     }

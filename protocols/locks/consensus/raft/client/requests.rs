@@ -4,45 +4,35 @@ use super::session::SessionState;
 use super::{Fx, PendingRequest, RaftClient, RaftClientTimer};
 use crate::raft::lock_table::{Answer, Operation, RaftRequest, Sequence};
 use crate::raft::message::{Holder, Query, RaftMessage};
-use locklab_contract::contract::{Clock, Command, Completion, LockEvent, Mode};
+use locklab_contract::contract::{Clock, Completion, LockEvent, LockSet, Mode};
+use locklab_contract::id::LockId;
 
 impl RaftClient {
-    pub(super) fn command(&mut self, command: Command, fx: &mut Fx) {
-        if let Command::Acquire { locks } = &command {
-            self.recover(locks, fx);
+    /// Requests locks, and gives up after the timeout if there is one.
+    pub(super) fn acquire(&mut self, locks: LockSet, fx: &mut Fx) {
+        let sequence = self.submit(PendingRequest::Acquire(locks), fx);
+        let timeout = self.settings.acquire_timeout;
+        if !timeout.is_zero() {
+            fx.arm(RaftClientTimer::GiveUp(sequence), Clock::Monotonic, timeout);
         }
-        match command {
-            Command::Acquire { locks } if self.reveals_loss(&locks) => {
-                self.report_losses(fx);
-                locks
-                    .iter()
-                    .for_each(|lock| fx.notify(LockEvent::Refused { lock, definite: true }));
-            }
-            Command::Acquire { locks } if self.settings.blocking_queries => {
-                self.wait_for(locks.only(), fx);
-            }
-            Command::Acquire { locks } => {
-                let sequence = self.submit(PendingRequest::Acquire(locks), fx);
-                if !self.settings.acquire_timeout.is_zero() {
-                    let timeout = self.settings.acquire_timeout;
-                    fx.arm(RaftClientTimer::GiveUp(sequence), Clock::Monotonic, timeout);
-                }
-            }
-            Command::Release { lock } => {
-                let Some(depth) = self.held.get_mut(&lock) else {
-                    self.lost.remove(&lock);
-                    // It was lost before, and the servers may or may not have freed it by now.
-                    fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
-                    return;
-                };
-                *depth -= 1;
-                if *depth == 0 {
-                    self.held.remove(&lock);
-                    self.unwatch(lock, fx);
-                }
-                self.submit(PendingRequest::Release(lock), fx);
-            }
+    }
+
+    pub(super) fn release(&mut self, lock: LockId, fx: &mut Fx) {
+        let Some(depth) = self.held.get_mut(&lock) else {
+            self.lost.remove(&lock);
+            // It was lost before, and the servers may or may not have freed it by now.
+            return fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
+        };
+        *depth -= 1;
+        if *depth == 0 {
+            self.held.remove(&lock);
+            self.unwatch(lock, fx);
         }
+        self.submit(PendingRequest::Release(lock), fx);
+    }
+
+    pub(super) fn refuse_all(locks: &LockSet, definite: bool, fx: &mut Fx) {
+        locks.iter().for_each(|lock| fx.notify(LockEvent::Refused { lock, definite }));
     }
 
     /// Makes a request under a new number.
@@ -73,7 +63,7 @@ impl RaftClient {
             Some(PendingRequest::Cancel(acquire)) => RaftRequest::Cancel { acquire: *acquire },
             Some(PendingRequest::Waits(_) | PendingRequest::GivenUp(_)) | None => return,
         };
-        let first = self.pending.keys().take(1).chain(self.outage.stranded.keys()).min();
+        let first = self.pending.keys().take(1).chain(self.products.outage.stranded.keys()).min();
         let answered_below = first.copied().unwrap_or(sequence);
         let owner = self.me;
         let command = Operation::Command { owner, session, sequence, answered_below, request };
@@ -109,8 +99,8 @@ impl RaftClient {
                 self.finish_request(sequence, fx);
                 self.rejected(locks.only(), fx);
             }
-            (PendingRequest::Release(lock), _) if self.unreported.contains(&sequence) => {
-                self.unreported.remove(&sequence);
+            (PendingRequest::Release(lock), _) if self.products.unreported.contains(&sequence) => {
+                self.products.unreported.remove(&sequence);
                 self.finish_request(sequence, fx);
                 self.unlocked(lock, fx);
                 self.resume_acquires(lock, fx);
@@ -129,9 +119,7 @@ impl RaftClient {
                 Answer::Refused | Answer::Cancelled,
             ) => {
                 self.finish_request(sequence, fx);
-                for lock in locks.iter() {
-                    fx.notify(LockEvent::Refused { lock, definite: true });
-                }
+                Self::refuse_all(&locks, true, fx);
             }
             (PendingRequest::Release(lock), answer) => {
                 self.finish_request(sequence, fx);
@@ -151,8 +139,8 @@ impl RaftClient {
 
     pub(super) fn finish_request(&mut self, sequence: Sequence, fx: &mut Fx) {
         self.pending.remove(&sequence);
-        self.outage.limited.remove(&sequence);
-        self.outage.interrupted.remove(&sequence);
+        self.products.outage.limited.remove(&sequence);
+        self.products.outage.interrupted.remove(&sequence);
         fx.disarm(RaftClientTimer::GiveUp(sequence));
     }
 
@@ -173,9 +161,7 @@ impl RaftClient {
         } else {
             // It was never sent.
             self.pending.remove(&sequence);
-            for lock in locks.iter() {
-                fx.notify(LockEvent::Refused { lock, definite: true });
-            }
+            Self::refuse_all(&locks, true, fx);
         }
     }
 
@@ -216,7 +202,7 @@ impl RaftClient {
         } else if let Some((_, _, sequence, token)) = mine {
             match self.rechecks_by_query() {
                 true => self.answered(sequence, Answer::Granted { token }, fx),
-                false => self.replied(sequence, Answer::Granted { token }, fx),
+                false => self.answered_with_products(sequence, Answer::Granted { token }, fx),
             }
         }
     }

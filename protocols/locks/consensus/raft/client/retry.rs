@@ -1,6 +1,6 @@
 //! Finding the leader: redirects, timeouts and retransmission.
 
-use super::watch::Watch;
+use super::products::watch::Watch;
 use super::{Fx, PendingRequest, RaftClient, RaftClientTimer, Retry};
 use crate::raft::lock_table::Sequence;
 use locklab_contract::contract::Clock;
@@ -18,8 +18,8 @@ impl RaftClient {
             return;
         }
         // A server that has crashed or has no leader closes its connections.
-        self.is_attached &= leader.is_some();
-        if leader.is_none() && std::mem::take(&mut self.connection.is_kept) {
+        self.products.is_attached &= leader.is_some();
+        if leader.is_none() && std::mem::take(&mut self.products.connection.is_kept) {
             self.suspended(fx);
         }
         match leader {
@@ -27,7 +27,8 @@ impl RaftClient {
             Some(leader) if self.redirections < self.servers => {
                 self.redirections += 1;
                 self.move_to(leader);
-                self.retransmit_all(fx);
+                self.repeat_attempt(fx);
+                self.send_all(fx);
             }
             // No server leads, or not yet. A new leader makes itself known within a heartbeat, and
             // a renewal must not wait for longer: nor for each question that is answered like that.
@@ -48,7 +49,7 @@ impl RaftClient {
         self.attempts.unanswered.is_some()
             || self.is_querying
             || self.pending.values().any(unanswered)
-            || self.watches.values().any(Watch::awaits_response)
+            || self.products.watches.values().any(Watch::awaits_response)
     }
 
     pub(super) fn retry_later(&mut self, fx: &mut Fx) {
@@ -68,8 +69,9 @@ impl RaftClient {
             return;
         }
         if !self.has_response {
-            self.connection.is_down =
-                self.settings.handshakes && self.session().is_some() && !self.connection.is_kept;
+            self.products.connection.is_down = self.settings.handshakes
+                && self.session().is_some()
+                && !self.products.connection.is_kept;
             self.move_to(ServerId::at((self.leader.index() + 1) % self.servers));
             if !slept && self.backs_off(fx) {
                 return;
@@ -79,12 +81,6 @@ impl RaftClient {
         if self.attempts.unanswered.is_some() {
             self.attempt(fx);
         }
-        self.send_all(fx);
-    }
-
-    /// Repeats everything at another server.
-    fn retransmit_all(&mut self, fx: &mut Fx) {
-        self.repeat_attempt(fx);
         self.send_all(fx);
     }
 

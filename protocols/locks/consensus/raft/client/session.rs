@@ -3,10 +3,9 @@
 use super::super::lock_table::{Operation, SessionId};
 use super::super::message::RaftMessage;
 use super::super::service::Belief;
-use super::connection::HANDSHAKE;
-use super::outage::Outage;
+use super::products::connection::HANDSHAKE;
 use super::{Fx, PendingRequest, RaftClient, RaftClientTimer};
-use locklab_contract::contract::{Clock, Command, Completion, LockEvent};
+use locklab_contract::contract::{Clock, Completion, LockEvent};
 use locklab_contract::id::ServerId;
 use std::collections::BTreeSet;
 
@@ -30,7 +29,7 @@ pub(super) struct Attempts {
     /// answered.
     valid: BTreeSet<u64>,
     /// The attempt from which the session's time counts.
-    relied_on: u64,
+    pub(super) relied_on: u64,
     /// The session that it had before.
     abandoned: Option<SessionId>,
     /// The last attempt, while it has no answer.
@@ -55,7 +54,7 @@ impl RaftClient {
 
     /// Sends the attempt that has no answer yet, unchanged.
     pub(super) fn repeat_attempt(&self, fx: &mut Fx) {
-        let stream = self.session().and(self.connection.stream);
+        let stream = self.session().and(self.products.connection.stream);
         self.send_attempt(stream.unwrap_or(self.leader), fx);
     }
 
@@ -75,7 +74,7 @@ impl RaftClient {
                     false => Operation::OpenSession { owner, attempt, instead_of },
                 }
             }
-            SessionState::Open(_) if self.connection.is_down => {
+            SessionState::Open(_) if self.products.connection.is_down => {
                 return self.transmit(to, HANDSHAKE, fx);
             }
             SessionState::Open(session) => Operation::KeepAlive { owner, session, number },
@@ -90,7 +89,7 @@ impl RaftClient {
 
     pub(super) fn renew(&mut self, fx: &mut Fx) {
         match self.session {
-            SessionState::Open(_) if self.outage.is_unrenewed => self.poll_session(fx),
+            SessionState::Open(_) if self.products.outage.is_unrenewed => self.poll_session(fx),
             SessionState::Open(_) => self.attempt(fx),
             // A short session may take longer to open than until its first renewal, and must not go without.
             SessionState::Opening => {
@@ -155,15 +154,6 @@ impl RaftClient {
         }
     }
 
-    /// Handles the closing of a connection that worked. Curator gives up its session a whole
-    /// timeout after this moment, whenever the last reply came (`ConnectionStateManager`).
-    pub(super) fn suspended(&mut self, fx: &mut Fx) {
-        let applies = self.settings.keeps_waiting && self.session().is_some();
-        if let Some(timeout) = self.settings.abandons_after().filter(|_| applies) {
-            fx.arm(RaftClientTimer::Validity(self.attempts.relied_on), Clock::Monotonic, timeout);
-        }
-    }
-
     /// Ends the validity of an attempt, and of the session if that relies on it.
     pub(super) fn validity_ended(&mut self, number: u64, fx: &mut Fx) {
         self.attempts.valid.remove(&number);
@@ -202,9 +192,9 @@ impl RaftClient {
         let is_in_use = self.ownership_check.is_some() || !self.pending.is_empty();
         self.attempts.abandoned = self.session();
         self.session = SessionState::None;
-        self.connection.stream = None;
-        self.outage = Outage::default();
-        self.unconfirmed.clear();
+        self.products.connection.stream = None;
+        self.products.outage = Default::default();
+        self.products.unconfirmed.clear();
         self.ownership_check = None;
         for number in std::mem::take(&mut self.attempts.valid) {
             fx.disarm(RaftClientTimer::Validity(number));
@@ -223,16 +213,14 @@ impl RaftClient {
             fx.arm(RaftClientTimer::Listener, Clock::Monotonic, delay);
         }
         self.end_watches(fx);
-        let unreported = std::mem::take(&mut self.unreported);
+        let unreported = std::mem::take(&mut self.products.unreported);
         for (sequence, pending) in std::mem::take(&mut self.pending) {
             match pending {
                 PendingRequest::Acquire(locks)
                 | PendingRequest::Waits(locks)
                 | PendingRequest::GivenUp(locks) => {
                     fx.disarm(RaftClientTimer::GiveUp(sequence));
-                    for lock in locks.iter() {
-                        fx.notify(LockEvent::Refused { lock, definite: false });
-                    }
+                    Self::refuse_all(&locks, false, fx);
                 }
                 PendingRequest::Release(_) if unreported.contains(&sequence) => {}
                 PendingRequest::Release(lock) => {
@@ -241,6 +229,6 @@ impl RaftClient {
                 PendingRequest::Cancel(_) => {}
             }
         }
-        acquires.into_iter().for_each(|locks| self.command(Command::Acquire { locks }, fx));
+        acquires.into_iter().for_each(|locks| self.acquire_with_products(locks, fx));
     }
 }

@@ -1,9 +1,11 @@
 //! Tests of one client, with answers that come late or from a server that is not up to date.
 
 use super::*;
+use crate::raft::lock_table::Answer;
 use crate::raft::message::Holder;
-use locklab_contract::contract::{Command, Effect};
+use locklab_contract::contract::Effect;
 use locklab_contract::id::{Incarnation, Token};
+use std::time::Duration;
 
 const LOCK: LockId = LockId(1);
 

@@ -30,29 +30,31 @@ const LONG_SILENCE: Duration = Duration::from_millis(600);
 const JITTER_PERCENT: u32 = 40;
 
 /// A request that the leader answers, and that renews nothing. No real query has this number.
-pub(super) const HANDSHAKE: RaftMessage = RaftMessage::Query(Query { number: 0, lock: LockId(1) });
+pub(in crate::raft) const HANDSHAKE: RaftMessage =
+    RaftMessage::Query(Query { number: 0, lock: LockId(1) });
 
 /// The state of a client's connection to the servers.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub(super) struct Connection {
+pub(in crate::raft) struct Connection {
     /// The server that receives all renewals, if they are pinned to one.
-    pub(super) stream: Option<ServerId>,
+    pub(in crate::raft) stream: Option<ServerId>,
     /// The number of servers that have failed to respond in this round.
     failures: usize,
     /// The previous sleep, or zero if a server has responded since.
     slept: Duration,
     /// Set while renewals wait for a response to the [`HANDSHAKE`].
-    pub(super) is_down: bool,
+    pub(in crate::raft) is_down: bool,
     /// Set until the read timeout.
-    pub(super) is_kept: bool,
+    pub(in crate::raft) is_kept: bool,
 }
 
 impl RaftClient {
     /// Records a response from a server.
-    pub(super) fn connected(&mut self, server: ServerId, fx: &mut Fx) {
-        let Connection { is_down: was_down, is_kept, .. } = self.connection;
-        let stream = self.connection.stream.or(self.settings.pins_renewals.then_some(server));
-        self.connection = Connection { stream, is_kept, ..Connection::default() };
+    pub(in crate::raft) fn connected(&mut self, server: ServerId, fx: &mut Fx) {
+        let Connection { is_down: was_down, is_kept, .. } = self.products.connection;
+        let stream =
+            self.products.connection.stream.or(self.settings.pins_renewals.then_some(server));
+        self.products.connection = Connection { stream, is_kept, ..Connection::default() };
         if was_down {
             self.keep_connection(fx);
             self.send_attempt(server, fx);
@@ -61,9 +63,9 @@ impl RaftClient {
 
     /// Returns true if an expired read timeout would delay the next renewal.
     pub(super) fn may_reconnect(&self) -> bool {
-        self.connection.is_kept
+        self.products.connection.is_kept
             && !self.settings.reconnect_delay.is_zero()
-            && !self.outage.is_unrenewed
+            && !self.products.outage.is_unrenewed
             && self.session().is_some()
     }
 
@@ -76,51 +78,62 @@ impl RaftClient {
             let sleep = Duration::ZERO..=self.settings.reconnect_delay;
             fx.arm(RaftClientTimer::Retry, Clock::Monotonic, sleep);
         }
-        self.connection.is_kept = false;
-        self.is_attached = false;
+        self.products.connection.is_kept = false;
+        self.products.is_attached = false;
+    }
+
+    /// Handles the closing of a connection that worked. Curator gives up its session a whole
+    /// timeout after this moment, whenever the last reply came (`ConnectionStateManager`).
+    pub(in crate::raft) fn suspended(&mut self, fx: &mut Fx) {
+        let applies = self.settings.keeps_waiting && self.session().is_some();
+        if let Some(timeout) = self.settings.abandons_after().filter(|_| applies) {
+            fx.arm(RaftClientTimer::Validity(self.attempts.relied_on), Clock::Monotonic, timeout);
+        }
     }
 
     /// Returns true if the read timeout has closed the connection, so that late pongs are lost.
     pub(super) fn has_timed_out(&self) -> bool {
-        self.connection.is_down && self.settings.read_timeout_percent > 0
+        self.products.connection.is_down && self.settings.read_timeout_percent > 0
     }
 
     /// Restarts the read timeout, if the client has one.
-    pub(super) fn keep_connection(&mut self, fx: &mut Fx) {
+    pub(in crate::raft) fn keep_connection(&mut self, fx: &mut Fx) {
         let timeout = percent(self.settings.lease, self.settings.read_timeout_percent, 100);
         if self.settings.handshakes && !timeout.is_zero() {
-            self.connection.is_kept = true;
+            self.products.connection.is_kept = true;
             fx.arm(RaftClientTimer::ReadTimeout, Clock::Monotonic, timeout);
         }
     }
 
     /// Handles a redirect on behalf of the pinned stream. A real server forwards a renewal to its
     /// leader, and ends the stream if it has none or if its process dies.
-    pub(super) fn redirect_stream(
+    pub(in crate::raft) fn redirect_stream(
         &mut self,
         from: ServerId,
         leader: Option<ServerId>,
         fx: &mut Fx,
     ) {
-        match (self.connection.stream, leader) {
+        match (self.products.connection.stream, leader) {
             (Some(stream), Some(leader)) if stream == from => {
                 // The response shows that a pinned stream is still open.
-                self.connection.is_down = false;
+                self.products.connection.is_down = false;
                 self.send_attempt(leader, fx);
             }
-            (Some(stream), None) if stream == from => self.connection.stream = None,
-            (None, Some(_)) if self.settings.pins_renewals => self.connection.stream = Some(from),
+            (Some(stream), None) if stream == from => self.products.connection.stream = None,
+            (None, Some(_)) if self.settings.pins_renewals => {
+                self.products.connection.stream = Some(from)
+            }
             _ => {}
         }
     }
 
     /// Records that a server did not respond. Returns true if the client now sleeps.
-    pub(super) fn backs_off(&mut self, fx: &mut Fx) -> bool {
+    pub(in crate::raft) fn backs_off(&mut self, fx: &mut Fx) -> bool {
         if self.settings.reconnect_backoff.is_none() {
             return false;
         }
-        self.connection.failures = (self.connection.failures + 1) % self.servers;
-        if self.connection.failures == 0 {
+        self.products.connection.failures = (self.products.connection.failures + 1) % self.servers;
+        if self.products.connection.failures == 0 {
             self.retry = Retry::AfterSleep;
             fx.draw(2 * JITTER_PERCENT + 1);
         }
@@ -130,23 +143,23 @@ impl RaftClient {
     /// Starts the sleep. The jitter of each sleep carries over to the next.
     pub(super) fn sleep(&mut self, jitter: u32, fx: &mut Fx) {
         let Some(longest) = self.settings.reconnect_backoff else { return };
-        let slept = self.connection.slept;
+        let slept = self.products.connection.slept;
         let base = if slept.is_zero() { FIRST_SLEEP } else { slept * 2 }.min(longest);
-        self.connection.slept = percent(base, 100 - JITTER_PERCENT + jitter, 100);
+        self.products.connection.slept = percent(base, 100 - JITTER_PERCENT + jitter, 100);
         // After a long silence, the next attempt to connect may hang before it fails.
         let hangs = self.settings.handshakes && base >= LONG_SILENCE;
-        let slept = self.connection.slept;
+        let slept = self.products.connection.slept;
         let latest = if hangs { slept + self.settings.lease / 2 } else { slept };
         fx.arm(RaftClientTimer::Retry, Clock::Monotonic, slept..=latest);
     }
 
     /// Returns true while the client has no connection, and so sends and receives nothing.
-    pub(super) fn is_asleep(&self) -> bool {
+    pub(in crate::raft) fn is_asleep(&self) -> bool {
         self.retry == Retry::AfterSleep
     }
 
     /// Sends a message, unless the client has no connection.
-    pub(super) fn transmit(&self, to: ServerId, message: RaftMessage, fx: &mut Fx) {
+    pub(in crate::raft) fn transmit(&self, to: ServerId, message: RaftMessage, fx: &mut Fx) {
         if !self.is_asleep() {
             fx.send(to, message);
         }

@@ -13,31 +13,31 @@ use locklab_contract::id::{LockId, ServerId};
 
 impl RaftClient {
     /// Sends later requests to this server, unless the client is bound to its current one.
-    pub(super) fn move_to(&mut self, server: ServerId) {
-        if !self.settings.home_server && !self.is_attached {
+    pub(in crate::raft) fn move_to(&mut self, server: ServerId) {
+        if !self.settings.home_server && !self.products.is_attached {
             self.leader = server;
         }
     }
 
     /// Uses a server that has responded. A sticky session stays there until the failover timeout.
-    pub(super) fn attach(&mut self, server: ServerId, fx: &mut Fx) {
+    pub(in crate::raft) fn attach(&mut self, server: ServerId, fx: &mut Fx) {
         self.move_to(server);
         if self.settings.sticky_sessions && self.leader == server {
-            self.is_attached = true;
+            self.products.is_attached = true;
             fx.arm(RaftClientTimer::Failover, Clock::Monotonic, self.settings.failover_time());
         }
     }
 
     /// Reconnects at once after its server has closed the connection.
     pub(super) fn disconnected(&mut self, server: ServerId, fx: &mut Fx) {
-        if server != self.leader || !self.is_attached {
+        if server != self.leader || !self.products.is_attached {
             return;
         }
         self.record_interrupted_acquires();
         if self.settings.belief() != Belief::UntilUsed {
             self.suspend_holds(fx);
         }
-        if self.session().is_some() && !self.outage.is_unrenewed {
+        if self.session().is_some() && !self.products.outage.is_unrenewed {
             self.attempt(fx);
         }
         self.redirected(server, None, fx);
@@ -50,7 +50,7 @@ impl RaftClient {
         self.ownership_check = None;
         for (lock, depth) in std::mem::take(&mut self.held) {
             fx.notify(LockEvent::Lost { lock });
-            self.outage.suspended.extend((0..depth).map(|_| lock));
+            self.products.outage.suspended.extend((0..depth).map(|_| lock));
             let grace = self.settings.lease - self.settings.validity();
             fx.arm(RaftClientTimer::Unlock, Clock::Monotonic, grace);
         }
@@ -58,23 +58,24 @@ impl RaftClient {
 
     /// Releases the locks whose work the listener has stopped.
     pub(super) fn release_suspended(&mut self, fx: &mut Fx) {
-        for lock in std::mem::take(&mut self.outage.suspended) {
+        for lock in std::mem::take(&mut self.products.outage.suspended) {
             let release = self.submit(PendingRequest::Release(lock), fx);
-            self.unreported.insert(release);
+            self.products.unreported.insert(release);
         }
     }
 
     /// Returns true if a release that the application did not request is pending for one of these
     /// locks. The application's thread is blocked in it, so its next acquire cannot overtake it.
-    pub(super) fn is_unlocking(&self, locks: &LockSet) -> bool {
-        let mut pending = self.unreported.iter().filter_map(|sequence| self.pending.get(sequence));
+    pub(in crate::raft) fn is_unlocking(&self, locks: &LockSet) -> bool {
+        let mut pending =
+            self.products.unreported.iter().filter_map(|sequence| self.pending.get(sequence));
         pending.any(
             |it| matches!(it, PendingRequest::Release(lock) if locks.iter().any(|it| it == *lock)),
         )
     }
 
     /// Sends the acquires that have waited for the release of this lock.
-    pub(super) fn resume_acquires(&self, lock: LockId, fx: &mut Fx) {
+    pub(in crate::raft) fn resume_acquires(&self, lock: LockId, fx: &mut Fx) {
         for (sequence, request) in &self.pending {
             if matches!(request, PendingRequest::Acquire(locks) if locks.iter().any(|it| it == lock))
             {

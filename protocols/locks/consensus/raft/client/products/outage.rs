@@ -14,31 +14,31 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The effects of an outage on the current session.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub(super) struct Outage {
+pub(in crate::raft) struct Outage {
     /// Set if the session is still in use although its renewals have stopped.
-    pub(super) is_unrenewed: bool,
+    pub(in crate::raft) is_unrenewed: bool,
     /// The releases whose timeout is running.
-    pub(super) limited: BTreeSet<Sequence>,
+    pub(in crate::raft) limited: BTreeSet<Sequence>,
     /// The releases that failed. The session may still hold their locks, and a copy may be in flight.
-    pub(super) stranded: BTreeMap<Sequence, LockId>,
+    pub(in crate::raft) stranded: BTreeMap<Sequence, LockId>,
     /// The locks that are still to be released after `SUSPENDED`, once for each hold.
-    pub(super) suspended: Vec<LockId>,
+    pub(in crate::raft) suspended: Vec<LockId>,
     /// The acquires that were in flight when the connection closed, and may have joined the queue.
-    pub(super) interrupted: BTreeSet<Sequence>,
+    pub(in crate::raft) interrupted: BTreeSet<Sequence>,
 }
 
 impl RaftClient {
     /// Stops renewing the session but keeps it, if it holds or awaits a lock. Returns true if so.
-    pub(super) fn waits_without_renewals(&mut self) -> bool {
+    pub(in crate::raft) fn waits_without_renewals(&mut self) -> bool {
         let uses = |(sequence, request): (&Sequence, &PendingRequest)| {
             matches!(request, PendingRequest::Waits(_) | PendingRequest::Release(_))
-                || self.unconfirmed.contains_key(sequence)
-                || self.outage.interrupted.contains(sequence)
+                || self.products.unconfirmed.contains_key(sequence)
+                || self.products.outage.interrupted.contains(sequence)
         };
         let waits = self.settings.keeps_waiting
             && self.settings.abandons_after().is_some()
             && (!self.held.is_empty() || self.pending.iter().any(uses));
-        self.outage.is_unrenewed |= waits;
+        self.products.outage.is_unrenewed |= waits;
         waits
     }
 
@@ -47,11 +47,11 @@ impl RaftClient {
     pub(super) fn record_interrupted_acquires(&mut self) {
         let pending = self.pending.iter();
         let acquires = pending.filter(|(_, request)| matches!(request, PendingRequest::Acquire(_)));
-        self.outage.interrupted.extend(acquires.map(|(sequence, _)| *sequence));
+        self.products.outage.interrupted.extend(acquires.map(|(sequence, _)| *sequence));
     }
 
     /// Repeats the waiting acquires in place of a renewal, to find out if the session has expired.
-    pub(super) fn poll_session(&mut self, fx: &mut Fx) {
+    pub(in crate::raft) fn poll_session(&mut self, fx: &mut Fx) {
         for request in self.pending.values_mut() {
             if let PendingRequest::Waits(locks) = request {
                 *request = PendingRequest::Acquire(locks.clone());
@@ -62,11 +62,11 @@ impl RaftClient {
     }
 
     /// Starts the timeout of each pending release, because a server has no leader.
-    pub(super) fn limit_releases(&mut self, fx: &mut Fx) {
+    pub(in crate::raft) fn limit_releases(&mut self, fx: &mut Fx) {
         let Some(timeout) = self.settings.release_timeout else { return };
         for (sequence, request) in &self.pending {
             if matches!(request, PendingRequest::Release(_))
-                && self.outage.limited.insert(*sequence)
+                && self.products.outage.limited.insert(*sequence)
             {
                 fx.arm(RaftClientTimer::GiveUp(*sequence), Clock::Monotonic, timeout);
             }
@@ -74,7 +74,7 @@ impl RaftClient {
     }
 
     /// Gives up a release. Consul's `Unlock` also ends the renewals of its session.
-    pub(super) fn fail_release(&mut self, sequence: Sequence, lock: LockId, fx: &mut Fx) {
+    pub(in crate::raft) fn fail_release(&mut self, sequence: Sequence, lock: LockId, fx: &mut Fx) {
         if self.settings.blocking_queries && self.held.is_empty() {
             return self.lose_session(fx);
         }
@@ -82,12 +82,12 @@ impl RaftClient {
             // Each real lock has its own session. This one is shared, so the release is retried.
             return;
         }
-        if self.unreported.contains(&sequence) {
+        if self.products.unreported.contains(&sequence) {
             // It is part of an acquire, which has its own timeout.
             return;
         }
         self.finish_request(sequence, fx);
-        self.outage.stranded.insert(sequence, lock);
+        self.products.outage.stranded.insert(sequence, lock);
         fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
     }
 
@@ -97,15 +97,15 @@ impl RaftClient {
     /// The release keeps its number, so it takes effect once. The acquire
     /// [waits](Self::is_unlocking) for it, or the release could free the new grant.
     pub(super) fn recover(&mut self, locks: &LockSet, fx: &mut Fx) {
-        if self.outage.is_unrenewed && self.held.is_empty() {
+        if self.products.outage.is_unrenewed && self.held.is_empty() {
             self.lose_session(fx);
         }
         self.release_suspended(fx);
-        for (release, lock) in self.outage.stranded.clone() {
+        for (release, lock) in self.products.outage.stranded.clone() {
             if locks.iter().any(|wanted| wanted == lock) {
-                self.outage.stranded.remove(&release);
+                self.products.outage.stranded.remove(&release);
                 self.pending.insert(release, PendingRequest::Release(lock));
-                self.unreported.insert(release);
+                self.products.unreported.insert(release);
                 self.send(release, fx);
             }
         }

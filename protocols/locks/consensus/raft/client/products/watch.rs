@@ -8,18 +8,18 @@
 //! (hashicorp/consul#18271). After a reset, Go's HTTP client repeats the query on a new connection,
 //! and the holder gives up only if that fails too.
 
-use super::super::message::{Holder, Query, RaftMessage};
-use super::session::SessionState;
 use super::{Fx, PendingRequest, RaftClient, RaftClientTimer};
+use crate::raft::client::session::SessionState;
+use crate::raft::message::{Holder, Query, RaftMessage};
 use locklab_contract::contract::{Clock, LockEvent};
 use locklab_contract::id::{LockId, ServerId};
 use std::time::Duration;
 
 /// The sleep after an acquire that a lock delay rejected (`DefaultLockRetryTime`).
-pub(in super::super) const LOCK_RETRY_TIME: Duration = Duration::from_secs(5);
+pub(in crate::raft) const LOCK_RETRY_TIME: Duration = Duration::from_secs(5);
 
 /// The time after which a blocking query is sent again (`DefaultLockWaitTime`).
-pub(in super::super) const LOCK_WAIT_TIME: Duration = Duration::from_secs(15);
+pub(in crate::raft) const LOCK_WAIT_TIME: Duration = Duration::from_secs(15);
 
 /// The same for a holder's query, which sets no wait time and gets the server's default.
 const DEFAULT_QUERY_TIME: Duration = Duration::from_secs(300);
@@ -48,7 +48,7 @@ enum Stage {
 
 /// The client's state for one lock that it wants or holds.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(super) struct Watch {
+pub(in crate::raft) struct Watch {
     stage: Stage,
     /// The number of the current query. Responses to earlier stages are ignored.
     number: u64,
@@ -64,7 +64,7 @@ impl Watch {
         matches!(self.stage, Stage::Waiting | Stage::Rejected | Stage::Holding)
     }
 
-    pub(super) fn awaits_response(&self) -> bool {
+    pub(in crate::raft) fn awaits_response(&self) -> bool {
         self.is_querying() && !self.answered
     }
 
@@ -77,7 +77,7 @@ impl Watch {
 impl RaftClient {
     /// Begins an acquire, which blocks until the lock is granted or a query fails.
     pub(super) fn wait_for(&mut self, lock: LockId, fx: &mut Fx) {
-        if self.watches.contains_key(&lock) {
+        if self.products.watches.contains_key(&lock) {
             return fx.notify(LockEvent::Refused { lock, definite: true });
         }
         if self.session == SessionState::None {
@@ -87,15 +87,15 @@ impl RaftClient {
             self.pending.values().any(|pending| *pending == PendingRequest::Release(lock));
         let stage = if unlocks { Stage::Unlocking } else { Stage::Waiting };
         let watch = Watch { stage, number: 0, server: self.leader, answered: false, reconnects: 0 };
-        self.watches.insert(lock, watch);
+        self.products.watches.insert(lock, watch);
         self.enter(lock, stage, fx);
     }
 
     fn enter(&mut self, lock: LockId, stage: Stage, fx: &mut Fx) {
-        let Some(watch) = self.watches.get_mut(&lock) else { return };
-        self.watch_number += 1;
+        let Some(watch) = self.products.watches.get_mut(&lock) else { return };
+        self.products.watch_number += 1;
         // Servers keep the highest number, so it must also grow across restarts of this client.
-        watch.number = u64::from(self.me.incarnation.0) << 32 | self.watch_number;
+        watch.number = u64::from(self.me.incarnation.0) << 32 | self.products.watch_number;
         watch.stage = stage;
         fx.disarm(RaftClientTimer::Watch(lock));
         match stage {
@@ -109,7 +109,7 @@ impl RaftClient {
     }
 
     fn send_watch(&mut self, lock: LockId, fx: &mut Fx) {
-        let Some(watch) = self.watches.get_mut(&lock) else { return };
+        let Some(watch) = self.products.watches.get_mut(&lock) else { return };
         (watch.server, watch.answered) = (self.leader, false);
         fx.send(self.leader, RaftMessage::Watch(Query { number: watch.number, lock }));
         self.retry_later(fx);
@@ -117,8 +117,8 @@ impl RaftClient {
 
     /// Moves the waiters' queries to the current leader, and repeats the unanswered queries if
     /// `retry` is set.
-    pub(super) fn resend_watches(&mut self, retry: bool, fx: &mut Fx) {
-        let due = self.watches.iter().filter(|(_, watch)| {
+    pub(in crate::raft) fn resend_watches(&mut self, retry: bool, fx: &mut Fx) {
+        let due = self.products.watches.iter().filter(|(_, watch)| {
             let moves = watch.server != self.leader && !watch.is_monitoring();
             watch.is_querying() && (moves || retry && !watch.answered)
         });
@@ -129,28 +129,28 @@ impl RaftClient {
 
     /// Returns the server that has the holder's query, if the client holds a lock.
     fn monitoring_server(&self) -> Option<ServerId> {
-        self.watches.values().find(|watch| watch.is_monitoring()).map(|watch| watch.server)
+        self.products.watches.values().find(|watch| watch.is_monitoring()).map(|watch| watch.server)
     }
 
     /// Handles a reply that the session is gone. `api.Lock` ignores the result of a renewal, so a
     /// holder finds out only from its query. That response may be lost, or still in flight.
-    pub(super) fn session_gone(&mut self, fx: &mut Fx) {
+    pub(in crate::raft) fn lose_session_with_products(&mut self, fx: &mut Fx) {
         if !self.settings.handshakes || self.monitoring_server().is_none() {
             return self.lose_session(fx);
         }
         self.attempts.unanswered = None;
-        for (lock, _) in self.watches.iter().filter(|(_, watch)| watch.is_monitoring()) {
+        for (lock, _) in self.products.watches.iter().filter(|(_, watch)| watch.is_monitoring()) {
             let within = Duration::ZERO..=self.settings.lease;
             fx.arm(RaftClientTimer::Watch(*lock), Clock::Monotonic, within);
         }
     }
 
     /// Handles the response to a query.
-    pub(super) fn watched(&mut self, Holder { number, lock, holder }: Holder, fx: &mut Fx) {
+    pub(in crate::raft) fn watched(&mut self, reply: Holder, fx: &mut Fx) {
+        let Holder { number, lock, holder } = reply;
         let session = self.session();
-        let Some(watch) = self.watches.get_mut(&lock).filter(|watch| watch.number == number) else {
-            return;
-        };
+        let watch = self.products.watches.get_mut(&lock);
+        let Some(watch) = watch.filter(|watch| watch.number == number) else { return };
         (watch.answered, watch.reconnects) = (true, 0);
         let is_mine = holder.is_some_and(|(_, owner, ..)| Some(owner) == session);
         match (watch.stage, holder) {
@@ -170,7 +170,7 @@ impl RaftClient {
 
     /// Handles an error in response to a query: `Lock` returns it, and `monitorLock` gives up.
     pub(super) fn watch_failed(&mut self, from: ServerId, query: Query, fx: &mut Fx) {
-        let Some(&watch) = self.watches.get(&query.lock) else { return };
+        let Some(&watch) = self.products.watches.get(&query.lock) else { return };
         if (watch.number, watch.server) != (query.number, from) {
             return;
         }
@@ -188,7 +188,7 @@ impl RaftClient {
 
     /// Repeats a holder's query at the same server, or gives up after the last attempt.
     fn reconnect(&mut self, lock: LockId, fx: &mut Fx) {
-        let Some(watch) = self.watches.get_mut(&lock) else { return };
+        let Some(watch) = self.products.watches.get_mut(&lock) else { return };
         if watch.reconnects == CONNECT_ATTEMPTS {
             return self.abandon(lock, fx);
         }
@@ -199,9 +199,10 @@ impl RaftClient {
     }
 
     /// Gives up the locks whose repeated query reached a server that no longer leads.
-    pub(super) fn redirect_monitors(&mut self, from: ServerId, fx: &mut Fx) {
+    pub(in crate::raft) fn redirect_monitors(&mut self, from: ServerId, fx: &mut Fx) {
         let failed = |watch: &Watch| watch.reconnects > 0 && watch.server == from;
-        let locks = self.watches.iter().filter(|(_, watch)| failed(watch)).map(|(lock, _)| *lock);
+        let locks =
+            self.products.watches.iter().filter(|(_, watch)| failed(watch)).map(|(lock, _)| *lock);
         for lock in locks.collect::<Vec<_>>() {
             self.abandon(lock, fx);
         }
@@ -209,7 +210,7 @@ impl RaftClient {
 
     /// Handles the end of a query's wait time, or of the sleep during a lock delay.
     pub(super) fn watch_again(&mut self, lock: LockId, fx: &mut Fx) {
-        match self.watches.get(&lock) {
+        match self.products.watches.get(&lock) {
             Some(watch) if watch.stage == Stage::Delayed => self.enter(lock, Stage::Waiting, fx),
             Some(watch) if watch.reconnects > 0 => self.reconnect(lock, fx),
             Some(watch) if watch.is_querying() => self.send_watch(lock, fx),
@@ -218,7 +219,7 @@ impl RaftClient {
     }
 
     /// Starts to monitor a lock that was granted.
-    pub(super) fn monitor(&mut self, lock: LockId, fx: &mut Fx) {
+    pub(in crate::raft) fn monitor(&mut self, lock: LockId, fx: &mut Fx) {
         if self.settings.reports_loss {
             self.enter(lock, Stage::Holding, fx);
         } else {
@@ -227,13 +228,13 @@ impl RaftClient {
     }
 
     /// Handles an acquire that the servers rejected.
-    pub(super) fn rejected(&mut self, lock: LockId, fx: &mut Fx) {
+    pub(in crate::raft) fn rejected(&mut self, lock: LockId, fx: &mut Fx) {
         self.enter(lock, Stage::Rejected, fx);
     }
 
     /// Continues an acquire that waited for the release of an earlier hold.
-    pub(super) fn unlocked(&mut self, lock: LockId, fx: &mut Fx) {
-        if self.watches.get(&lock).is_some_and(|watch| watch.stage == Stage::Unlocking) {
+    pub(in crate::raft) fn unlocked(&mut self, lock: LockId, fx: &mut Fx) {
+        if self.products.watches.get(&lock).is_some_and(|watch| watch.stage == Stage::Unlocking) {
             self.enter(lock, Stage::Waiting, fx);
         }
     }
@@ -251,18 +252,18 @@ impl RaftClient {
         self.ownership_check.take_if(|(confirmed, _)| *confirmed == lock);
         fx.notify(LockEvent::Lost { lock });
         let release = self.submit(PendingRequest::Release(lock), fx);
-        self.unreported.insert(release);
+        self.products.unreported.insert(release);
     }
 
-    pub(super) fn unwatch(&mut self, lock: LockId, fx: &mut Fx) {
-        if self.watches.remove(&lock).is_some() {
+    pub(in crate::raft) fn unwatch(&mut self, lock: LockId, fx: &mut Fx) {
+        if self.products.watches.remove(&lock).is_some() {
             fx.disarm(RaftClientTimer::Watch(lock));
         }
     }
 
     /// Ends all watches with the session. The caller reports held locks and acquires in flight.
-    pub(super) fn end_watches(&mut self, fx: &mut Fx) {
-        for (lock, watch) in self.watches.clone() {
+    pub(in crate::raft) fn end_watches(&mut self, fx: &mut Fx) {
+        for (lock, watch) in self.products.watches.clone() {
             match watch.stage {
                 Stage::Holding | Stage::Acquiring => self.unwatch(lock, fx),
                 Stage::Waiting | Stage::Rejected | Stage::Delayed | Stage::Unlocking => {

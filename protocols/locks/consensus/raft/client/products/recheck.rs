@@ -13,7 +13,12 @@ use crate::raft::lock_table::{Answer, Sequence};
 
 impl RaftClient {
     /// Handles a server's answer to a request, which may be the notification of a waiter.
-    pub(super) fn replied(&mut self, sequence: Sequence, answer: Answer, fx: &mut Fx) {
+    pub(in crate::raft) fn answered_with_products(
+        &mut self,
+        sequence: Sequence,
+        answer: Answer,
+        fx: &mut Fx,
+    ) {
         let rechecks = self.settings.rechecks_grant && matches!(answer, Answer::Granted { .. });
         let renews = self.settings.rechecks_every_grant;
         match self.pending.get(&sequence).filter(|_| rechecks) {
@@ -39,23 +44,23 @@ impl RaftClient {
     }
 
     /// Returns true if a grant is confirmed by a query, because the session is no longer renewed.
-    pub(super) fn rechecks_by_query(&self) -> bool {
-        self.settings.rechecks_every_grant && self.outage.is_unrenewed
+    pub(in crate::raft) fn rechecks_by_query(&self) -> bool {
+        self.settings.rechecks_every_grant && self.products.outage.is_unrenewed
     }
 
     fn renew_before_grant(&mut self, sequence: Sequence, grant: Answer, fx: &mut Fx) {
-        if !self.unconfirmed.contains_key(&sequence) {
+        if !self.products.unconfirmed.contains_key(&sequence) {
             self.attempt(fx);
-            self.unconfirmed
-                .extend(self.attempts.unanswered.map(|first| (sequence, (first, grant))));
+            let waiting = self.attempts.unanswered.map(|first| (sequence, (first, grant)));
+            self.products.unconfirmed.extend(waiting);
         }
     }
 
     /// Takes the locks that were granted before the renewal with this number was sent.
-    pub(super) fn confirm_grants(&mut self, renewal: u64, fx: &mut Fx) {
-        for (sequence, (first, grant)) in self.unconfirmed.clone() {
+    pub(in crate::raft) fn confirm_grants(&mut self, renewal: u64, fx: &mut Fx) {
+        for (sequence, (first, grant)) in self.products.unconfirmed.clone() {
             if first <= renewal {
-                self.unconfirmed.remove(&sequence);
+                self.products.unconfirmed.remove(&sequence);
                 self.answered(sequence, grant, fx);
             }
         }

@@ -22,7 +22,7 @@ impl RaftClient {
     }
 
     /// Removes and returns a holder's pending acquires that continue in its next session.
-    pub(super) fn take_surviving_acquires(&mut self, fx: &mut Fx) -> Vec<LockSet> {
+    pub(in crate::raft) fn take_surviving_acquires(&mut self, fx: &mut Fx) -> Vec<LockSet> {
         let mut acquires = Vec::new();
         if self.held.is_empty() && self.lost.is_empty() {
             return acquires;
