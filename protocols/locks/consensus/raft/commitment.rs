@@ -9,9 +9,7 @@ impl RaftServer {
     /// Commits what a majority has, if it is of the current term: an entry of an older term could
     /// still be overwritten, and is committed with one that follows it (section 5.4.2, figure 8).
     pub(super) fn advance_commit_index(&mut self, out: &mut Outbox) {
-        let State::Leader(leader) = &self.state else {
-            return;
-        };
+        let State::Leader(leader) = &self.state else { return };
         let last = self.persistent.log.last().index;
         let matched = |server: &ServerId| match leader.followers.get(server) {
             Some(progress) => progress.match_index,
@@ -35,9 +33,7 @@ impl RaftServer {
         let mut consequences = Vec::new();
         while self.last_applied < self.commit_index {
             let index = self.last_applied.next();
-            let Some(entry) = self.persistent.log.entry(index).cloned() else {
-                break;
-            };
+            let Some(entry) = self.persistent.log.entry(index).cloned() else { break };
             self.last_applied = index;
             match &entry.proposal {
                 Proposal::Table(operation) => {

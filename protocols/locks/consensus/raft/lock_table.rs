@@ -204,9 +204,7 @@ impl LockTable {
 
     /// Renews a session with all its locks. Returns false if it has ended.
     fn keep_alive(&mut self, entry: &mut Applying, id: SessionId) -> bool {
-        let Some(session) = self.sessions.get_mut(&id) else {
-            return false;
-        };
+        let Some(session) = self.sessions.get_mut(&id) else { return false };
         session.version += 1;
         entry.emit(Consequence::Prolonged(id, session.version));
         let owner = session.owner;
@@ -299,9 +297,7 @@ impl LockTable {
 
     /// Ends a session: its requests leave the queues, and its locks are free.
     fn end_session(&mut self, entry: &mut Applying, id: SessionId) {
-        let Some(session) = self.sessions.remove(&id) else {
-            return;
-        };
+        let Some(session) = self.sessions.remove(&id) else { return };
         entry.emit(Consequence::Ended(id, session.version));
         session.holds.iter().for_each(|lock| _ = self.readers.remove(*lock, id));
         self.checkpoints.remove(&id);

@@ -131,13 +131,9 @@ impl RaftServer {
     /// Sends a server its next entries, or the snapshot if these are no longer in the log. Entries
     /// count as received until the server rejects them.
     pub(super) fn replicate(&mut self, to: ServerId, out: &mut Outbox) {
-        let State::Leader(leader) = &mut self.state else {
-            return;
-        };
+        let State::Leader(leader) = &mut self.state else { return };
         let round = leader.round;
-        let Some(progress) = leader.followers.get_mut(&to) else {
-            return;
-        };
+        let Some(progress) = leader.followers.get_mut(&to) else { return };
         let log = &self.persistent.log;
         let previous = log.position(progress.next_index.previous());
         let Some(previous) = previous.filter(|_| progress.sending.is_none()) else {
@@ -237,9 +233,7 @@ impl RaftServer {
 
     /// Handles the answer to `AppendEntries`.
     pub(super) fn appended(&mut self, from: ServerId, appended: Appended, out: &mut Outbox) {
-        let State::Leader(leader) = &mut self.state else {
-            return;
-        };
+        let State::Leader(leader) = &mut self.state else { return };
         let Some(progress) = leader.followers.get_mut(&from) else {
             return;
         };

@@ -50,9 +50,7 @@ impl RaftClient {
 
     /// Sends a command, or sends it again under the same number.
     pub(super) fn send(&self, sequence: Sequence, fx: &mut Fx) {
-        let SessionState::Open(session) = self.session else {
-            return;
-        };
+        let SessionState::Open(session) = self.session else { return };
         let request = match self.pending.get(&sequence) {
             Some(PendingRequest::Acquire(locks)) if self.is_unlocking(locks) => return,
             Some(PendingRequest::Acquire(locks)) => RaftRequest::Acquire {
@@ -72,9 +70,7 @@ impl RaftClient {
 
     /// Completes a request with its answer. A grant reaches the application here.
     pub(super) fn answered(&mut self, sequence: Sequence, answer: Answer, fx: &mut Fx) {
-        let Some(pending) = self.pending.get(&sequence).cloned() else {
-            return;
-        };
+        let Some(pending) = self.pending.get(&sequence).cloned() else { return };
         match (pending, answer) {
             (
                 PendingRequest::Acquire(locks)
@@ -146,9 +142,7 @@ impl RaftClient {
 
     /// Gives up an acquire after its timeout. The log decides if it was granted before.
     pub(super) fn give_up(&mut self, sequence: Sequence, fx: &mut Fx) {
-        let Some(pending) = self.pending.get(&sequence).cloned() else {
-            return;
-        };
+        let Some(pending) = self.pending.get(&sequence).cloned() else { return };
         if let PendingRequest::Release(lock) = pending {
             return self.fail_release(sequence, lock, fx);
         }

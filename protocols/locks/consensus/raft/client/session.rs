@@ -59,9 +59,7 @@ impl RaftClient {
     }
 
     pub(super) fn send_attempt(&self, to: ServerId, fx: &mut Fx) {
-        let Some(number) = self.attempts.unanswered else {
-            return;
-        };
+        let Some(number) = self.attempts.unanswered else { return };
         let owner = self.me;
         let operation = match self.session {
             SessionState::None => return,

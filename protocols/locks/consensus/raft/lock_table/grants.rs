@@ -72,9 +72,7 @@ impl LockTable {
         (id, sequence): RequestId,
         locks: &LockSet,
     ) -> Answer {
-        let Some(session) = self.sessions.get_mut(&id) else {
-            return Answer::Refused;
-        };
+        let Some(session) = self.sessions.get_mut(&id) else { return Answer::Refused };
         let owner = session.owner;
         session.version += 1;
         entry.emit(Consequence::Prolonged(id, session.version));
@@ -112,9 +110,7 @@ impl LockTable {
 
     /// Frees a lock. The entry that frees it also grants it to the first waiter.
     pub(super) fn free(&mut self, entry: &mut Applying, id: LockId) {
-        let Some(lock) = self.locks.get_mut(&id) else {
-            return;
-        };
+        let Some(lock) = self.locks.get_mut(&id) else { return };
         lock.hold = None;
         if lock.queue.is_empty() {
             self.locks.remove(&id);
@@ -133,9 +129,7 @@ impl LockTable {
             };
             let session = self.sessions.get(&who.0);
             let wanted = session.and_then(|session| session.waits.get(&who.1)).cloned();
-            let Some(wanted) = wanted.filter(|wanted| self.is_next(who, wanted)) else {
-                continue;
-            };
+            let Some(wanted) = wanted.filter(|wanted| self.is_next(who, wanted)) else { continue };
             self.leave_queues(who, &wanted);
             let answer = self.grant(entry, entry.token(), who, &wanted);
             if let Some(session) = self.sessions.get_mut(&who.0) {
