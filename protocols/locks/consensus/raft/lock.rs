@@ -17,34 +17,25 @@
 //! beyond the lease, or its clock is slower than the leader's by more than the margin, it believes
 //! it holds a lock that another client owns. Only fencing protects the data then.
 //!
-//! # Costs
+//! # One acquire
 //!
-//! Renewals are log entries, so the log orders a renewal against a session's expiry. A new leader
-//! does not know the age of sessions and resets each to its full TTL, so every leader change can
-//! delay freeing a crashed owner's lock by up to one lease. A crashed waiter keeps its place in the
-//! queue, and may be granted the lock, until its session expires.
-//!
-//! # Reading order
-//!
-//! | Layer | Module | Purpose |
+//! | Step | Module | What happens |
 //! | --- | --- | --- |
-//! | Raft | `disk`, `state`, `server` | the state in figure 2: persistent, volatile, and combined |
-//! | | `step` | dispatches inputs to the modules below |
-//! | | `election` | terms, votes, pre-votes, stepping down |
-//! | | [`log`], `replication` | entries and conflicts |
-//! | | `commitment` | the commit index, and applying entries |
-//! | Lock service | [`lock_table`] | the replicated state machine: sessions, locks, queues |
-//! | | `leases` | the leader's replies and session timers |
-//! | | `client` | sessions, requests, finding the leader |
-//! | Extensions of Raft | `snapshot` | compaction, `InstallSnapshot` |
-//! | | `read` | `ReadIndex` |
-//! | | `membership` | configurations, leadership transfer |
-//! | Checks | `agreement`, `rules` | the invariants, checked after every step |
-//! | | `promises`, `tolerances` | the guarantees and their assumptions |
-//! | Products | [`service`], `products` | the session rules and mechanisms of other locks |
+//! | Request | `client::requests` | `acquire` sends a numbered request in the client's session |
+//! | Log | `replication` | `propose` queues it for the leader's log, which followers copy |
+//! | Commit | `commitment` | once a majority has the entry, each server applies it |
+//! | Lock table | `leases`, [`lock_table`] | `apply_operation` runs it, and the leader replies |
+//! | Token | `lock_table::grants` | `grant` gets the index of the entry that is being applied |
+//! | Renewal | `client::session` | `attempt` proposes a `KeepAlive`, and counts from sending it |
+//! | Expiry | `leases` | `propose_expiry` logs it, and a renewal earlier in the log voids it |
+//! | New leader | `leases` | `restart_leases` gives every session a full lease again |
 //!
-//! The last layer wraps the server, and changes nothing with the default settings. Each product
-//! selects its rules and mechanisms in its own directory.
+//! A crashed waiter stays in the queue, and may be granted the lock, until its session expires.
+//!
+//! The rest of Raft is `disk`, `state`, `server` and `step` (figure 2), `election`, [`log`],
+//! `snapshot`, `read` and `membership`. `agreement` and `refinement` check every step, and `promises`
+//! and `tolerances` state the guarantees. [`service`], `products` and `client::products` imitate
+//! other locks, and change nothing with the default settings.
 
 mod agreement;
 mod client;
