@@ -7,36 +7,29 @@
 //! all its locks and requests, notifies its application once, and opens a new session.
 //!
 //! The reference client is `requests`, `retry` and `session`, and `confirm` for ownership checks.
-//! The other modules imitate real client libraries, and do nothing with the default settings.
+//! `products` imitates real client libraries. With the default settings its state affects nothing,
+//! and a function `f_with_products` is the same as `f`.
 
 mod confirm;
-mod connection;
-mod home;
-mod loss;
-mod outage;
-mod recheck;
+pub(super) mod products;
 mod requests;
 mod retry;
 mod session;
 #[cfg(test)]
 mod tests;
-pub(super) mod watch;
 
-use self::connection::Connection;
-use self::outage::Outage;
+use self::products::Products;
 use self::session::{Attempts, SessionState};
-use self::watch::Watch;
-use super::lock_table::{Answer, Operation, Reply, Sequence, SessionId};
+use super::lock_table::{Operation, Reply, Sequence, SessionId};
 use super::message::RaftMessage;
 use super::node_settings::NodeSettings;
 use super::settings::RaftSettings;
-use locklab_contract::contract::{Clock, Effects, Input, InputOf, LockSet, Node, OperatorAct};
+use locklab_contract::contract::{Command, Effects, Input, InputOf, LockSet, Node, OperatorAct};
 use locklab_contract::id::{ClientId, LockId, NodeId, Owner, ServerId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
-/// The timers of a client, all on its monotonic clock.
+/// The timers of a client, all on its monotonic clock. Only products use those from `Cached` on.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum RaftClientTimer {
     /// The next repetition of everything that was not answered.
@@ -86,7 +79,7 @@ enum Retry {
     /// Not at all: nothing waits for an answer.
     Never,
     /// After the request timeout.
-    InTime,
+    AfterTimeout,
     /// Within a heartbeat: the server that was asked knows of no leader.
     Soon,
     /// After a sleep between two rounds of connection attempts.
@@ -101,39 +94,27 @@ pub struct RaftClient {
     me: Owner,
     /// The server that it asks.
     leader: ServerId,
-    /// Set while a sticky session is bound to that server.
-    is_attached: bool,
     /// The number of redirections that it has followed since it last waited.
     redirections: usize,
     retry: Retry,
     /// Set if any server has responded since the retry timer was armed.
-    heard: bool,
-    connection: Connection,
-    standing: SessionState,
+    has_response: bool,
+    session: SessionState,
     attempts: Attempts,
     /// The number of the last command.
     sequence: Sequence,
-    asked: BTreeMap<Sequence, PendingRequest>,
-    /// The number of the last question.
-    question: u64,
-    /// Set while that question has no answer.
-    questioning: bool,
+    pending: BTreeMap<Sequence, PendingRequest>,
+    /// The number of the last query about a lock's holder.
+    query_number: u64,
+    /// Set while that query has no answer.
+    is_querying: bool,
     /// The locks that it holds, with the number of releases that free each.
     held: BTreeMap<LockId, u32>,
     /// The locks of an ended session, until the application is notified.
     lost: BTreeSet<LockId>,
-    /// The lock of which it asks whether it is still its own, and the number of the first question about that.
-    confirms: Option<(LockId, u64)>,
-    /// The locks whose ownership the servers have recently confirmed.
-    cached: BTreeSet<LockId>,
-    /// The locks that it waits for or holds, if it uses blocking queries.
-    watches: BTreeMap<LockId, Watch>,
-    watch_number: u64,
-    /// The releases that the application did not request, and is not notified of.
-    unreported: BTreeSet<Sequence>,
-    outage: Outage,
-    /// The grants that wait for a renewal, each with the first attempt that confirms it.
-    unconfirmed: BTreeMap<Sequence, (u64, Answer)>,
+    /// The lock whose ownership it is checking, and the number of the first query about it.
+    ownership_check: Option<(LockId, u64)>,
+    products: Products,
 }
 
 type Fx = Effects<RaftClient>;
@@ -145,32 +126,25 @@ impl RaftClient {
             servers,
             me: Owner::first(id),
             leader: ServerId::at(id.index() % servers),
-            is_attached: false,
             redirections: 0,
             retry: Retry::Never,
-            heard: false,
-            connection: Connection::default(),
-            standing: SessionState::None,
+            has_response: false,
+            session: SessionState::None,
             attempts: Attempts::default(),
             sequence: Sequence::default(),
-            asked: BTreeMap::new(),
-            question: 0,
-            questioning: false,
+            pending: BTreeMap::new(),
+            query_number: 0,
+            is_querying: false,
             held: BTreeMap::new(),
             lost: BTreeSet::new(),
-            confirms: None,
-            cached: BTreeSet::new(),
-            watches: BTreeMap::new(),
-            watch_number: 0,
-            unreported: BTreeSet::new(),
-            outage: Outage::default(),
-            unconfirmed: BTreeMap::new(),
+            ownership_check: None,
+            products: Products::default(),
         }
     }
 
     /// Returns its session, if one is open.
     pub fn session(&self) -> Option<SessionId> {
-        match self.standing {
+        match self.session {
             SessionState::Open(session) => Some(session),
             _ => None,
         }
@@ -183,7 +157,7 @@ impl RaftClient {
 
     /// Returns its requests that are not over yet.
     pub fn asked(&self) -> &BTreeMap<Sequence, PendingRequest> {
-        &self.asked
+        &self.pending
     }
 
     /// Returns the locks that it holds, with the number of releases that free each.
@@ -191,30 +165,42 @@ impl RaftClient {
         &self.held
     }
 
+    fn handle(&mut self, input: InputOf<Self>, fx: &mut Fx) {
+        match input {
+            Input::Started(incarnation) => self.me.incarnation = incarnation,
+            Input::Command(Command::Acquire { locks }) => self.acquire(locks, fx),
+            Input::Command(Command::Release { lock }) => self.release(lock, fx),
+            Input::Message { from: NodeId::Server(from), body } => self.on_message(from, body, fx),
+            Input::Fired(RaftClientTimer::Retry) => self.retry(fx),
+            Input::Fired(RaftClientTimer::Renew) => self.renew(fx),
+            Input::Fired(RaftClientTimer::Validity(number)) => self.validity_ended(number, fx),
+            Input::Fired(RaftClientTimer::Query) => self.query(fx),
+            Input::Fired(RaftClientTimer::GiveUp(sequence)) => self.give_up(sequence, fx),
+            _ => {}
+        }
+    }
+
     fn on_message(&mut self, from: ServerId, body: RaftMessage, fx: &mut Fx) {
         match body {
             RaftMessage::Redirect(leader) => return self.redirected(from, leader, fx),
-            RaftMessage::Disconnected => return self.disconnected(from, fx),
-            RaftMessage::WatchFailed(query) => return self.watch_failed(from, query, fx),
-            RaftMessage::StaleHolder(holder) => return self.learn_stale(holder, fx),
+            RaftMessage::StaleHolder(holder) => return self.on_stale_holder(holder, fx),
             RaftMessage::Reply(Reply::Opened { owner, attempt, session }) if owner == self.me => {
                 self.opened(attempt, session, fx);
             }
-            RaftMessage::Reply(Reply::Alive { .. }) if self.has_timed_out() => return,
             RaftMessage::Reply(Reply::Alive { session, number }) => self.alive(session, number, fx),
             RaftMessage::Reply(Reply::Gone { session }) if self.session() == Some(session) => {
-                self.session_gone(fx);
+                self.lose_session_with_products(fx);
             }
             RaftMessage::Reply(Reply::Answer { session, sequence, answer })
                 if self.session() == Some(session) =>
             {
-                self.replied(sequence, answer, fx);
+                self.answered_with_products(sequence, answer, fx);
             }
-            RaftMessage::Holder(holder) => self.learn(holder, fx),
+            RaftMessage::Holder(holder) => self.on_holder(holder, fx),
             RaftMessage::Watched(holder) => self.watched(holder, fx),
             _ => {}
         }
-        self.heard = true;
+        self.has_response = true;
         self.connected(from, fx);
         self.redirections = 0;
         self.attach(from, fx);
@@ -228,30 +214,7 @@ impl Node for RaftClient {
     type Disk = ();
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
-        match input {
-            Input::Started(incarnation) => self.me.incarnation = incarnation,
-            Input::Command(command) => self.command(command, fx),
-            Input::Message { .. } if self.is_asleep() => {}
-            Input::Message { from: NodeId::Server(from), body } => self.on_message(from, body, fx),
-            Input::Drawn(jitter) => self.sleep(jitter, fx),
-            Input::Fired(timer) => match timer {
-                RaftClientTimer::Retry => self.retry(fx),
-                RaftClientTimer::Renew if self.may_reconnect() => {
-                    fx.arm(RaftClientTimer::Ping, Clock::Monotonic, Duration::ZERO);
-                }
-                RaftClientTimer::Renew | RaftClientTimer::Ping => self.renew_in_time(fx),
-                RaftClientTimer::Validity(number) => self.outdated(number, fx),
-                RaftClientTimer::Query => self.query(fx),
-                RaftClientTimer::GiveUp(sequence) => self.give_up(sequence, fx),
-                RaftClientTimer::Cached(lock) => _ = self.cached.remove(&lock),
-                RaftClientTimer::Watch(lock) => self.watch_again(lock, fx),
-                RaftClientTimer::ReadTimeout => self.read_timed_out(fx),
-                RaftClientTimer::Listener => self.report_losses(fx),
-                RaftClientTimer::Failover => self.is_attached = false,
-                RaftClientTimer::Unlock => self.release_suspended(fx),
-            },
-            _ => {}
-        }
+        self.handle_with_products(input, fx);
     }
 
     fn ask_owner(&mut self, lock: LockId, fx: &mut Effects<Self>) {

@@ -9,10 +9,8 @@ impl RaftServer {
     /// Commits what a majority has, if it is of the current term: an entry of an older term could
     /// still be overwritten, and is committed with one that follows it (section 5.4.2, figure 8).
     pub(super) fn advance_commit_index(&mut self, out: &mut Outbox) {
-        let State::Leader(leader) = &self.state else {
-            return;
-        };
-        let last = self.kept.log.last().index;
+        let State::Leader(leader) = &self.state else { return };
+        let last = self.persistent.log.last().index;
         let matched = |server: &ServerId| match leader.followers.get(server) {
             Some(progress) => progress.match_index,
             None if *server == self.id => last,
@@ -23,7 +21,7 @@ impl RaftServer {
         // More than half of the voters have the log up to here.
         let majority = matches[(matches.len() - 1) / 2];
         if majority > self.commit_index
-            && self.kept.log.term(majority) == Some(self.kept.current_term)
+            && self.persistent.log.term(majority) == Some(self.persistent.current_term)
         {
             self.commit_index = majority;
             self.apply(out);
@@ -32,19 +30,17 @@ impl RaftServer {
 
     /// Applies committed entries (figure 2, rules for all servers).
     pub(super) fn apply(&mut self, out: &mut Outbox) {
-        let mut then = Vec::new();
+        let mut consequences = Vec::new();
         while self.last_applied < self.commit_index {
             let index = self.last_applied.next();
-            let Some(entry) = self.kept.log.entry(index).cloned() else {
-                break;
-            };
+            let Some(entry) = self.persistent.log.entry(index).cloned() else { break };
             self.last_applied = index;
             match &entry.proposal {
                 Proposal::Table(operation) => {
-                    self.apply_operation(index, operation, &mut then, out)
+                    self.apply_operation(index, operation, &mut consequences, out)
                 }
                 Proposal::NoOp if self.leader().is_some_and(|leader| leader.first == index) => {
-                    self.restart_leases_with_products(out);
+                    self.restart_leases(out);
                 }
                 Proposal::NoOp | Proposal::Configuration(_) => {}
             }

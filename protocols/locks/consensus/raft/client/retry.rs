@@ -1,6 +1,6 @@
 //! Finding the leader: redirects, timeouts and retransmission.
 
-use super::watch::Watch;
+use super::products::watch::Watch;
 use super::{Fx, PendingRequest, RaftClient, RaftClientTimer, Retry};
 use crate::raft::lock_table::Sequence;
 use locklab_contract::contract::Clock;
@@ -18,8 +18,8 @@ impl RaftClient {
             return;
         }
         // A server that has crashed or has no leader closes its connections.
-        self.is_attached &= leader.is_some();
-        if leader.is_none() && std::mem::take(&mut self.connection.is_kept) {
+        self.products.is_attached &= leader.is_some();
+        if leader.is_none() && std::mem::take(&mut self.products.connection.is_kept) {
             self.suspended(fx);
         }
         match leader {
@@ -27,13 +27,14 @@ impl RaftClient {
             Some(leader) if self.redirections < self.servers => {
                 self.redirections += 1;
                 self.move_to(leader);
-                self.retransmit_all(fx);
+                self.repeat_attempt(fx);
+                self.send_all(fx);
             }
             // No server leads, or not yet. A new leader makes itself known within a heartbeat, and
             // a renewal must not wait for longer: nor for each question that is answered like that.
-            _ if self.retry == Retry::InTime => {
+            _ if self.retry == Retry::AfterTimeout => {
                 self.retry = Retry::Soon;
-                self.heard = false;
+                self.has_response = false;
                 fx.arm(RaftClientTimer::Retry, Clock::Monotonic, self.settings.heartbeat);
             }
             _ => {}
@@ -42,19 +43,19 @@ impl RaftClient {
 
     /// Returns true if anything waits for an answer.
     fn is_waiting(&self) -> bool {
-        let unanswered = |asked: &PendingRequest| {
-            !matches!(asked, PendingRequest::Waits(_) | PendingRequest::GivenUp(_))
+        let unanswered = |pending: &PendingRequest| {
+            !matches!(pending, PendingRequest::Waits(_) | PendingRequest::GivenUp(_))
         };
         self.attempts.unanswered.is_some()
-            || self.questioning
-            || self.asked.values().any(unanswered)
-            || self.watches.values().any(Watch::awaits_response)
+            || self.is_querying
+            || self.pending.values().any(unanswered)
+            || self.products.watches.values().any(Watch::awaits_response)
     }
 
     pub(super) fn retry_later(&mut self, fx: &mut Fx) {
         if self.retry == Retry::Never {
-            self.retry = Retry::InTime;
-            self.heard = false;
+            self.retry = Retry::AfterTimeout;
+            self.has_response = false;
             fx.arm(RaftClientTimer::Retry, Clock::Monotonic, self.settings.request_timeout);
         }
     }
@@ -67,9 +68,10 @@ impl RaftClient {
         if !self.is_waiting() {
             return;
         }
-        if !self.heard {
-            self.connection.is_down =
-                self.settings.handshakes && self.session().is_some() && !self.connection.is_kept;
+        if !self.has_response {
+            self.products.connection.is_down = self.settings.handshakes
+                && self.session().is_some()
+                && !self.products.connection.is_kept;
             self.move_to(ServerId::at((self.leader.index() + 1) % self.servers));
             if !slept && self.backs_off(fx) {
                 return;
@@ -82,18 +84,12 @@ impl RaftClient {
         self.send_all(fx);
     }
 
-    /// Repeats everything at another server.
-    fn retransmit_all(&mut self, fx: &mut Fx) {
-        self.repeat_attempt(fx);
-        self.send_all(fx);
-    }
-
     pub(super) fn send_all(&mut self, fx: &mut Fx) {
-        let unanswered: Vec<Sequence> = self.asked.keys().copied().collect();
+        let unanswered: Vec<Sequence> = self.pending.keys().copied().collect();
         for sequence in unanswered {
             self.send(sequence, fx);
         }
-        if self.questioning {
+        if self.is_querying {
             self.query(fx);
         }
         self.resend_watches(true, fx);

@@ -22,16 +22,16 @@ impl RaftClient {
     }
 
     /// Removes and returns a holder's pending acquires that continue in its next session.
-    pub(super) fn take_surviving_acquires(&mut self, fx: &mut Fx) -> Vec<LockSet> {
+    pub(in crate::raft) fn take_surviving_acquires(&mut self, fx: &mut Fx) -> Vec<LockSet> {
         let mut acquires = Vec::new();
         if self.held.is_empty() && self.lost.is_empty() {
             return acquires;
         }
-        for (sequence, request) in self.asked.clone() {
+        for (sequence, request) in self.pending.clone() {
             if let PendingRequest::Acquire(locks) | PendingRequest::Waits(locks) = request
                 && self.ignores_loss(&locks)
             {
-                self.asked.remove(&sequence);
+                self.pending.remove(&sequence);
                 fx.disarm(RaftClientTimer::GiveUp(sequence));
                 acquires.push(locks);
             }
