@@ -116,9 +116,8 @@ fn faults_that_could_only_follow_the_work_are_inconclusive() {
 fn the_standard_cases_reach_the_work_behind_a_long_start() {
     let work = "[ -e $SHARED_DIR/ready ] || for it in a b c d e f g h i j k l m n; do bash http.sh PUT /$it; done; \
                 touch $SHARED_DIR/ready; bash http.sh POST /charge";
-    let faults = "[faults]\npause = false\nreset = false\ndelay = false\n[[worker]]";
-    let project = Project::new(&[(WORK, &format!("{work:?}")), ("[[worker]]", faults)]);
-    project.expect("test shop --jobs 1 --runs 16", 1, &["2 charges, after a crash"]);
+    let project = Project::new(&[(WORK, &format!("{work:?}"))]);
+    project.expect("test shop --jobs 1 --faults crash --runs 16", 1, &["2 charges, after a crash"]);
 }
 
 /// A worker whose start takes a lock file, which a crash leaves behind. It then runs `if_locked`.

@@ -1,13 +1,13 @@
 //! The comparison of every lock in every scenario, and the baseline that it is held against.
 
-use crate::program::{locklab, stderr, stdout};
+use crate::program::{command, stderr, stdout};
 use locklab::gate::{Baseline, changes};
 use locklab::report::Report;
 use std::path::{Path, PathBuf};
-use std::process::Output;
+use std::process::{Command, Output};
 use std::sync::OnceLock;
 
-/// The comparison of everything, which takes minutes, so that all tests look at the same one.
+/// A comparison that takes minutes, and that the tests therefore share.
 pub(crate) struct Comparison {
     /// The output of `locklab compare`.
     pub(crate) output: Output,
@@ -18,11 +18,28 @@ pub(crate) struct Comparison {
 /// Compares all locks in all scenarios when it is first asked.
 pub(crate) fn comparison() -> &'static Comparison {
     static COMPARISON: OnceLock<Comparison> = OnceLock::new();
+    COMPARISON.get_or_init(|| compare(command(&["compare"]), "comparison.json"))
+}
+
+/// The README's first command.
+pub(crate) const README_COMMAND: [&str; 4] = ["compare", "ttl", "two-phase", "raft"];
+
+/// The result of [`README_COMMAND`].
+pub(crate) fn readme_comparison() -> &'static Comparison {
+    static COMPARISON: OnceLock<Comparison> = OnceLock::new();
     COMPARISON.get_or_init(|| {
-        let report = Path::new(env!("CARGO_TARGET_TMPDIR")).join("comparison.json");
-        let file = report.to_str().expect("a path of text");
-        Comparison { output: locklab(&["compare", "--json", file]), report }
+        let mut command = command(&README_COMMAND);
+        #[cfg(unix)]
+        std::os::unix::process::CommandExt::arg0(&mut command, "locklab");
+        command.env_remove("CARGO_PKG_NAME");
+        compare(command, "readme-comparison.json")
     })
+}
+
+fn compare(mut command: Command, file: &str) -> Comparison {
+    let report = Path::new(env!("CARGO_TARGET_TMPDIR")).join(file);
+    let output = command.arg("--json").arg(&report).output().expect("the binary runs");
+    Comparison { output, report }
 }
 
 /// This is stricter than the gate: even an undecided difference fails. If it is intended, set

@@ -4,6 +4,7 @@ mod evidence;
 mod long_search;
 mod refutations;
 
+use crate::comparison::{Comparison, readme_comparison};
 use crate::program::{locklab, locklab_in, stderr, stdout};
 use locklab::report::{CellAssessment, Report};
 use locklab::scenarios::questions::{Case, Harm, Question};
@@ -12,7 +13,11 @@ use locklab_formats::outcomes::{Answer, Example, Safety, SearchedReport};
 use std::process::Output;
 use std::sync::LazyLock;
 
-static REFERENCE: LazyLock<SearchedReport> = LazyLock::new(|| compare("ttl two-phase raft"));
+static REFERENCE: LazyLock<SearchedReport> = LazyLock::new(|| {
+    let Comparison { output, report } = readme_comparison();
+    assert_eq!(output.status.code(), Some(0), "{}", stderr(output));
+    SearchedReport::from_json(&std::fs::read_to_string(report).expect("written")).expect("a report")
+});
 static PRODUCTS: LazyLock<SearchedReport> = LazyLock::new(|| compare("etcd redisson postgres"));
 
 fn run(line: &str) -> Output {

@@ -13,6 +13,8 @@ use locklab_protocols::family::Description;
 use locklab_protocols::locks;
 use locklab_protocols::text::UsageError;
 use locklab_sim::names::unknown;
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 /// Begins the names of the scenarios that are built for advice, and have no file.
 #[doc(hidden)]
@@ -139,8 +141,9 @@ pub fn find(name: &str) -> Result<Scenario, UsageError> {
 
 /// Returns true if this is the name or an alias of a built-in scenario.
 pub fn contains(name: &str) -> bool {
-    let name = current_name(name);
-    names().any(|known| known == name)
+    // Judging a run asks this for each guarantee.
+    static NAMES: LazyLock<BTreeSet<&str>> = LazyLock::new(|| names().collect());
+    NAMES.contains(current_name(name))
 }
 
 /// The names of all scenarios, in the order of reports.

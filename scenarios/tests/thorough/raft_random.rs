@@ -131,7 +131,7 @@ fn number(name: &str, usual: u64) -> u64 {
 
 #[test]
 fn the_log_decides_whatever_happens() {
-    let (first, runs) = (number("LOCKLAB_FIRST", 1), number("LOCKLAB_RUNS", 200));
+    let (first, runs) = (number("LOCKLAB_FIRST", 1), number("LOCKLAB_RUNS", crate::share_of(320)));
     let one = |seed| {
         let (raft, scenario) = draw::draw(seed);
         // A run whose steps are checked against the specification is several times as slow.

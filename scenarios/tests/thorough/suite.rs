@@ -16,7 +16,8 @@ fn some_scenarios() -> Vec<Scenario> {
 fn on_threads(threads: usize) -> Comparison {
     let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build().expect("threads");
     let (registry, scenarios) = (Registry::shelf(), some_scenarios());
-    pool.install(|| compare(&registry, &scenarios, 0..6, &|_| {}, &AtomicBool::new(false)))
+    let seeds = 0..crate::share_of(8);
+    pool.install(|| compare(&registry, &scenarios, seeds, &|_| {}, &AtomicBool::new(false)))
 }
 
 #[test]

@@ -97,7 +97,7 @@ fn every_promise_holds_under_random_faults() {
         std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(usual)
     };
     let first = number("LOCKLAB_FIRST", 0);
-    let runs = number("LOCKLAB_RUNS", 300);
+    let runs = number("LOCKLAB_RUNS", crate::share_of(400));
     let sum = (first..first + runs).into_par_iter().map(Sum::of);
     let sum = sum.reduce(Sum::default, Sum::merge);
     sum.print();

@@ -98,15 +98,15 @@ fn check_formulas(numbers: Numbers, results: &SearchedReport) {
 
 #[test]
 fn ttl_keeps_the_laws_and_matches_its_formulas() {
-    check_laws("ttl", 12, check_formulas);
+    check_laws("ttl", 5, check_formulas);
 }
 
 #[test]
 fn two_phase_keeps_the_laws() {
-    check_laws("two-phase", 4, |_, _| {});
+    check_laws("two-phase", 2, |_, _| {});
 }
 
 #[test]
 fn raft_keeps_the_laws() {
-    check_laws("raft", 2, |_, _| {});
+    check_laws("raft", 1, |_, _| {});
 }

@@ -6,7 +6,7 @@
 use super::made::{LOCKS, lock_pages, with_made_parts};
 use super::markdown::code_blocks;
 use super::{BOOK, Page, all};
-use crate::comparison::comparison;
+use crate::comparison::{README_COMMAND, comparison, readme_comparison};
 use crate::program::{command, stderr, stdout};
 use locklab::scenarios::scenario::Scenario;
 use std::os::unix::process::CommandExt;
@@ -40,8 +40,12 @@ pub(super) fn called(line: &str) -> Command {
 }
 
 fn printed(folder: &Path, line: &str) -> String {
-    if arguments(line).is_some_and(|(arguments, _)| arguments == ["compare"]) {
-        return stdout(&comparison().output);
+    match arguments(line) {
+        Some((words, _)) if words == ["compare"] => return stdout(&comparison().output),
+        Some((words, false)) if words == README_COMMAND => {
+            return stdout(&readme_comparison().output);
+        }
+        _ => {}
     }
     let output = called(line).current_dir(folder).output().expect("the binary runs");
     assert_ne!(output.status.code(), Some(2), "`{line}`: {}", stderr(&output));
