@@ -3,7 +3,7 @@
 #
 #     raft-rs.sh [lint | correct | mistakes | model | as_a_user | omnipaxos]...
 #
-# MISTAKES is a pattern that selects some of the mistakes.
+# MISTAKES is a pattern that selects some of the mistakes, and SEEDS sets the number of seeds of the gate's baseline.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
@@ -50,7 +50,7 @@ expect() {
 record_baseline() {
     [ ! -f "$scratch/baseline.json" ] || return 0
     enter none
-    expect 0 'no unexpected results' ./main compare raft-rs-lock --json report.json
+    expect 0 'no unexpected results' ./main compare raft-rs-lock --seeds "${SEEDS:-20}" --json report.json
     expect 0 updated ./main gate --baseline ../baseline.json --report report.json --update
 }
 
