@@ -56,7 +56,7 @@ fn an_accepted_cause_does_not_hide_one_that_only_the_search_finds() {
     for (undo, code, phrases) in [("r lpush log 2", 1, &["after a crash"][..]), (":", 0, &[])] {
         let project = on_redis("", &script(undo), "[ $(r llen log) -lt 2 ]");
         project.write("shop/accepted.toml", "'done, at LPUSH log' = 'known'");
-        project.expect("test shop --jobs 1 --first --faults crash --runs 150", code, phrases);
+        project.expect("test shop --jobs 1 --first --faults crash --runs 250", code, phrases);
     }
 }
 

@@ -19,7 +19,7 @@ fn project(period: u32, job: &str) -> Project {
     project
 }
 
-const TEST: &str = "test shop --jobs 1 --time 10m --runs 32 --first";
+const TEST: &str = "test shop --jobs 1 --time 10m --runs 36 --first";
 
 #[test]
 fn an_hourly_job_is_tested_although_the_check_reads_a_heartbeat() {
@@ -48,7 +48,7 @@ fn a_second_rare_job_is_tested_too() {
         )
     };
     let retries = jobs("until bash http.sh POST /charge; do :; done");
-    let test = TEST.replace("--runs 32", "--runs 45");
+    let test = TEST.replace("--runs 36", "--runs 45");
     project(720, &retries).expect(&test, 1, &["2 charges, after a connection reset"]);
 }
 
@@ -100,7 +100,8 @@ fn a_job_is_found_although_every_jump_moves_it_to_another_worker() {
 #[test]
 fn a_wait_for_restarted_timers_that_is_too_costly_makes_the_test_inconclusive() {
     let project = project(600, "[ $((now - last)) -lt 2 ] || exit 1");
-    let script = project.read("shop/worker.sh").replace("sleep 60", "seq 2500; sleep 60");
+    let flood = "yes $(printf %0999d 0) | head -n 1500; sleep 60";
+    let script = project.read("shop/worker.sh").replace("sleep 60", flood);
     project.write("shop/worker.sh", &script);
     project.expect(&format!("{TEST} --faults crash"), 3, &["minutes may have been missed"]);
 }
