@@ -100,10 +100,12 @@ fn a_job_is_found_although_every_jump_moves_it_to_another_worker() {
 #[test]
 fn a_wait_for_restarted_timers_that_is_too_costly_makes_the_test_inconclusive() {
     let project = project(600, "[ $((now - last)) -lt 2 ] || exit 1");
-    let flood = "yes $(printf %0999d 0) | head -n 1500; sleep 60";
+    let flood = r"for it in {1..1250}; do exec 3<> /dev/tcp/payments/80
+        printf 'GET /poll HTTP/1.0\r\n\r\n' >&3; read -r <&3; done; sleep 60";
     let script = project.read("shop/worker.sh").replace("sleep 60", flood);
     project.write("shop/worker.sh", &script);
-    project.expect(&format!("{TEST} --faults crash"), 3, &["minutes may have been missed"]);
+    let test = TEST.replace("--runs 36", "--runs 6 --faults crash");
+    project.expect(&test, 3, &["minutes may have been missed"]);
 }
 
 #[test]
