@@ -183,7 +183,7 @@ impl<'a> Runner<'a> {
         Ok(Run { verdict: check(&history, &profile), case, history })
     }
 
-    /// Describes a violation. If it seems to last for ever, its run is first continued.
+    /// Describes a violation. If it seems to last forever, its run is first continued.
     pub(super) fn finding(&self, run: &Run, violation: &Violation) -> TestFinding {
         let mut known = self.aftermaths.borrow_mut();
         let hash = run.history.hash;
