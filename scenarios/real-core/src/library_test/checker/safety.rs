@@ -2,6 +2,8 @@
 
 use super::holds::Hold;
 use super::{Checker, REACTION, Verdict, Violation};
+use crate::library_test::history::{CallKind, Outcome};
+use crate::line_protocol::ReleaseOutcome;
 use locklab_host::declaration::LockClass;
 use locklab_scenarios_core::test_report::{Harm, Property};
 
@@ -31,7 +33,7 @@ impl<'a> Checker<'a> {
         let mut violation = Violation::new(Property::MutualExclusion, at, summary);
         violation.harm = Some(Harm::TwoHolders);
         // A grant that was reported late may have preceded the victim's.
-        let may_be_stale = permits > 1 || hold.asked <= since;
+        let may_be_stale = permits > 1 || hold.asked <= since && !self.has_displaced(hold, victim);
         let excuse = self.excuse(victim, at).or(self.excuse(hold, at).filter(|_| may_be_stale));
         if excuse.is_some() {
             return Some(violation.excused_by(excuse));
@@ -59,6 +61,16 @@ impl<'a> Checker<'a> {
         Some(violation)
     }
 
+    /// True if the servers made this grant after the rival's, however late it was reported. It has the
+    /// higher token, its release found it held, and the rival lost a lock to which it was entitled.
+    fn has_displaced(&self, hold: &Hold<'a>, rival: &Hold<'a>) -> bool {
+        let mut releases = hold.record.calls_of(CallKind::Release);
+        hold.token.zip(rival.token).is_some_and(|(own, other)| own > other)
+            && releases.any(|call| call.outcome == Outcome::Released(ReleaseOutcome::Done))
+            && rival.record.reported_loss().is_some()
+            && self.excuse(rival, hold.granted).is_none()
+    }
+
     /// Checks that a token exceeds those of all grants that certainly came before.
     fn token_order(&self, hold: &Hold<'a>) -> Option<Violation> {
         let made = if self.profile.permits() == 1 { self.earliest_grant(hold) } else { hold.asked };
@@ -69,7 +81,9 @@ impl<'a> Checker<'a> {
     /// Checks that a grant which is stale when it is reported cannot fence off the real holder.
     fn stale_token(&self, hold: &Hold<'a>) -> Option<Violation> {
         let (since, holder) = self.superseded(hold)?;
-        let is_stale = since == hold.granted && self.excuse(hold, since).is_some();
+        let is_stale = since == hold.granted
+            && self.excuse(hold, since).is_some()
+            && !self.has_displaced(hold, holder);
         self.tokens(hold, holder).filter(|_| is_stale && self.profile.permits() == 1)
     }
 

@@ -104,3 +104,18 @@ fn a_stale_grant_must_not_have_the_highest_token() {
     };
     assert_eq!([[1, 2], [2, 1]].map(with_tokens), [None, Some(Property::TokenOrder)]);
 }
+
+#[test]
+fn a_late_grant_is_a_second_holder_if_the_releases_show_that_the_servers_made_it_last() {
+    let with_releases = |outcomes: [ReleaseOutcome; 2]| {
+        let mut records = vec![holder(0, (0, 1200, 1210)), holder(1, (50, 1010, 1500))];
+        for ((record, token), outcome) in records.iter_mut().zip([2, 1]).zip(outcomes) {
+            record.calls[0].outcome = Outcome::Granted { token: Some(token), valid: None };
+            record.calls[1].outcome = Outcome::Released(outcome);
+        }
+        bug_of(records, &[pause(1, 1199)], &fixed_lease())
+    };
+    let (done, failed) = (ReleaseOutcome::Done, ReleaseOutcome::Failed);
+    assert_eq!(with_releases([done, failed]), Some(Property::MutualExclusion));
+    assert_eq!(with_releases([failed, done]), Some(Property::TokenOrder));
+}
