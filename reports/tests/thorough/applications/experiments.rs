@@ -33,6 +33,13 @@ fn a_slow_recovery_is_a_bug_only_beyond_the_limit_of_the_user() {
 }
 
 #[test]
+fn a_recovery_that_counts_its_attempts_is_waited_for() {
+    let attempts = |count| queue(&format!("for _ in $(seq {count}); do sleep 10; done"), "\n");
+    attempts(50).expect(CRASHES, 0, &["a recovery is slow"]);
+    attempts(5000).expect(CRASHES, 1, &["moved 2 h ahead"]);
+}
+
+#[test]
 fn a_recovery_that_only_a_jump_of_the_clocks_provokes_does_not_count() {
     let until_jump =
         "while last=$EPOCHSECONDS; sleep 20; ((EPOCHSECONDS - last < 100)); do :; done";

@@ -12,4 +12,5 @@ pub(super) use case::{
 };
 pub(super) use driver::Mode;
 pub(super) use history::{Entry, History};
+pub(super) use patience::Patience;
 pub(super) use runner::{Run, Runner};

@@ -263,32 +263,42 @@ impl<R: Runner, W: Workload<R>> Campaign<'_, R, W> {
         let is_new = state.findings.explanation(&cause).is_none();
         let found_after = (self.budget.elapsed().as_secs_f64(), state.tally.report.runs());
         drop(state);
-        match runner.confirm(witness.clone()) {
+        let confirmed = match runner.confirm(witness.clone()) {
+            Ok(Some(bug)) if is_new => runner.confirm_as_new(bug),
+            other => other,
+        };
+        match confirmed {
             Ok(Some(bug)) => {
                 if self.state().findings.pending.insert(cause.clone()) {
                     let saved = is_new.then(|| self.announce(runner, &bug)).flatten();
-                    self.report(runner, bug, job.source, found_after);
+                    match self.report(runner, bug, job.source, found_after) {
+                        Ok(true) => {}
+                        Ok(false) => self.dismiss(runner, job.purpose, &witness),
+                        Err(error) => self.doubt(runner, &witness, &error),
+                    }
                     saved.iter().for_each(|it| self.observer.remove_unshrunk(it));
                     self.state().findings.pending.remove(&cause);
                 }
             }
-            Ok(None) => {
-                let is_worth_saving = {
-                    let State { workload, tally, .. } = &mut *self.state();
-                    workload.dismiss(job.purpose, &witness.violation, tally)
-                };
-                is_worth_saving.then(|| self.note(runner, &witness));
-            }
-            // A test that has seen an unexplained violation must not pass.
-            Err(error) if is_new => {
-                let summary = runner.describe(&witness).0.summary;
-                self.state()
-                    .tally
-                    .report
-                    .add_doubt(&format!("a violation could not be confirmed ({error}): {summary}"));
-            }
+            Ok(None) => self.dismiss(runner, job.purpose, &witness),
+            Err(error) if is_new => self.doubt(runner, &witness, &error),
             Err(_) => {}
         }
+    }
+
+    fn dismiss(&self, runner: &R, purpose: W::Purpose, witness: &Witness<R>) {
+        let is_worth_saving = {
+            let State { workload, tally, .. } = &mut *self.state();
+            workload.dismiss(purpose, &witness.violation, tally)
+        };
+        is_worth_saving.then(|| self.note(runner, witness));
+    }
+
+    /// A test that has seen an unexplained violation must not pass.
+    fn doubt(&self, runner: &R, witness: &Witness<R>, error: &RealError) {
+        let summary = runner.describe(witness).0.summary;
+        let doubt = format!("a violation could not be confirmed ({error}): {summary}");
+        self.state().tally.report.add_doubt(&doubt);
     }
 
     fn announce(&self, runner: &R, bug: &Witness<R>) -> Option<PathBuf> {
@@ -298,10 +308,17 @@ impl<R: Runner, W: Workload<R>> Campaign<'_, R, W> {
         saved
     }
 
-    /// Shrinks a confirmed bug, checks that it replays, and adds it to the report.
-    fn report(&self, runner: &mut R, bug: Witness<R>, source: Source, found_after: (f64, u64)) {
+    /// Shrinks a confirmed bug, checks that it replays, and adds it to the report. Returns false if it
+    /// belongs to no known finding, and fails the test for a new one.
+    fn report(
+        &self,
+        runner: &mut R,
+        bug: Witness<R>,
+        source: Source,
+        found_after: (f64, u64),
+    ) -> Result<bool, RealError> {
         let mut may_continue = self.budget.for_shrinking();
-        let mut shrinker = Shrinker::new(runner, bug, &mut may_continue);
+        let mut shrinker = Shrinker::new(runner, bug.clone(), &mut may_continue);
         let simplest = shrinker.simplest();
         let (cause, is_simplest) = (R::cause(&simplest), !shrinker.is_cut_short);
         let (mut text, mut artifact) = shrinker.runner.describe(&simplest);
@@ -312,6 +329,9 @@ impl<R: Runner, W: Workload<R>> Campaign<'_, R, W> {
         // A variant adds only one line to its finding, which is not worth further runs.
         let is_new = self.state().findings.group_for(&cause, is_accepted).is_none();
         if is_new {
+            if shrinker.runner.confirm_as_new(bug)?.is_none() {
+                return Ok(false);
+            }
             let shortest = if is_accepted { simplest.clone() } else { shrinker.shortest() };
             let is_cut_short = shrinker.is_cut_short;
             let reproducible = runner.is_deterministic()
@@ -330,5 +350,6 @@ impl<R: Runner, W: Workload<R>> Campaign<'_, R, W> {
         if let Some((position, artifact)) = findings.add(finding, text, &mut report.findings) {
             report.findings[position].replay = self.observer.save(report, position, artifact);
         }
+        Ok(true)
     }
 }

@@ -65,6 +65,11 @@ pub(crate) trait Runner: Sized {
     /// Returns `None` if the violation is an effect of how the case was run.
     fn confirm(&mut self, witness: Witness<Self>) -> Result<Option<Witness<Self>>, RealError>;
 
+    /// A further test of a confirmed violation, which is too costly for anything but a new finding.
+    fn confirm_as_new(&mut self, bug: Witness<Self>) -> Result<Option<Witness<Self>>, RealError> {
+        Ok(Some(bug))
+    }
+
     /// Runs a changed case, and returns it if it has the same violation. It needs confirming.
     fn reproduce(&mut self, case: Self::Case, like: &Witness<Self>) -> Option<Witness<Self>>;
 

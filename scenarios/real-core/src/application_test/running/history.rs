@@ -1,6 +1,7 @@
 //! What has happened in a run.
 
 use super::driver::{StartOrder, Worker};
+use super::patience::Patience;
 use crate::application_test::checking::outcome::Verdict;
 use crate::application_test::description::application::Application;
 use crate::application_test::observation::{Focus, Message, Operation, Recorder};
@@ -31,15 +32,15 @@ pub(crate) struct Retries {
     pub(super) jump: Duration,
     /// Whether the last attempt has succeeded.
     pub(super) has_held: bool,
-    /// Whether the run has been continued beyond its recovery time.
-    pub(super) is_final: bool,
+    /// How far the run has been continued beyond its recovery time, if at all.
+    pub(super) continued: Option<Patience>,
 }
 
 impl fmt::Display for Retries {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "The check still failed after {} s", self.waited.as_secs())?;
         match self.jump.as_secs() / 3600 {
-            _ if !self.is_final => write!(f, ", when the `recovery` time had ended"),
+            _ if self.continued.is_none() => write!(f, ", when the `recovery` time had ended"),
             0 => Ok(()),
             hours => write!(f, ", and after all clocks were moved {hours} h ahead"),
         }

@@ -3,6 +3,9 @@
 //! Waiting for hours is costly, so the clocks are moved ahead first. If the check still fails, no timer
 //! of that length repairs it. If it holds, that is only a hint, because a jump also makes live workers
 //! seem dead. A violation is therefore withdrawn only after a run has really waited for its end.
+//!
+//! A jump does not bring forward a recovery that counts attempts, so each finding also needs one
+//! violation that has lasted for a quarter of an hour. Its shrunk forms and variants get only the jump.
 
 use super::case::Case;
 use super::driver::{Continuation, Mode};
@@ -25,6 +28,13 @@ const THOROUGH: Continuation =
 /// How often the recovery time of one case is raised.
 const MAX_EXTENSIONS: usize = 3;
 
+/// How far a run is continued before its violation counts as lasting.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Patience {
+    Jump,
+    WaitAndJump,
+}
+
 /// What a long wait has shown about a check that holds after a jump of the clocks.
 #[derive(Clone, Copy)]
 pub(super) enum Jump {
@@ -43,18 +53,22 @@ enum Outlook {
 impl Runner<'_> {
     /// Returns the run with the evidence that its violation of a check lasts. If the violation ends, it
     /// returns a run that is long enough for that. A `recovery` time that the user has set is final.
-    pub(crate) fn outlast(&mut self, mut run: Run, check: &str) -> Result<Run, RealError> {
+    pub(crate) fn outlast(
+        &mut self,
+        mut run: Run,
+        check: &str,
+        patience: Patience,
+    ) -> Result<Run, RealError> {
         for _ in 0..MAX_EXTENSIONS {
             let is_open = run.history.violation(check).is_some()
-                && run.history.retries.get(check).is_some_and(|it| !it.is_final);
+                && run.history.retries.get(check).is_some_and(|it| it.continued < Some(patience));
             if !is_open || self.application.file.recovery.is_some() {
                 break;
             }
-            match self.outlook(&run.case, check)? {
+            match self.outlook(&run.case, check, patience)? {
                 Outlook::Lasts(retries) => {
-                    run.history
-                        .retries
-                        .insert(check.to_owned(), Retries { is_final: true, ..retries });
+                    let retries = Retries { continued: Some(patience), ..retries };
+                    run.history.retries.insert(check.to_owned(), retries);
                 }
                 Outlook::EndsAfter(time) => {
                     let recovery_ms = ticks(time + time / 4).max(run.case.recovery_ms);
@@ -78,9 +92,21 @@ impl Runner<'_> {
         Ok(run)
     }
 
-    fn outlook(&mut self, case: &Case, check: &str) -> Result<Outlook, RealError> {
+    fn outlook(
+        &mut self,
+        case: &Case,
+        check: &str,
+        patience: Patience,
+    ) -> Result<Outlook, RealError> {
         let known = self.jumps.get(check).copied();
         let jump = if matches!(known, Some(Jump::Misleads)) { Duration::ZERO } else { HORIZON };
+        if patience == Patience::Jump && !jump.is_zero() {
+            let only_jump = Continuation { jump, ..Continuation::default() };
+            let retries = self.continued(case, check, only_jump)?;
+            if !retries.has_held {
+                return Ok(Outlook::Lasts(retries));
+            }
+        }
         let brief = self.continued(case, check, Continuation { jump, ..BRIEF })?;
         if !brief.has_held {
             return Ok(Outlook::Lasts(brief));

@@ -7,7 +7,7 @@ use crate::application_test::description::application::{Application, failure};
 use crate::application_test::planning::{Standard, Survey, enumerated};
 use crate::application_test::reporting::artifact::{ApplicationArtifact, ApplicationReplay, hash};
 use crate::application_test::reporting::story::{finding, story};
-use crate::application_test::running::{Fault, MAX_EXTRA_ATTEMPTS, Mode, Run};
+use crate::application_test::running::{Fault, MAX_EXTRA_ATTEMPTS, Mode, Patience, Run};
 use crate::campaign::ReplayLimits;
 use crate::campaign::replay::Outcome;
 use crate::campaign::shrink::shrink;
@@ -35,7 +35,9 @@ impl ApplicationArtifact {
             matches!(verdict, Some((_, Verdict::Violated(_) | Verdict::Failed(_))))
         };
         let run = runner.run_in(self.case.clone().masked(), Mode::Full)?;
-        let run = runner.outlast(run, &self.check)?;
+        // The test has already waited for these programs.
+        let patience = if hash(&run) == self.hash { Patience::Jump } else { Patience::WaitAndJump };
+        let run = runner.outlast(run, &self.check, patience)?;
         let case = run.case.clone();
         if let Some((name, worker)) =
             run.history.broken_worker(application).filter(|_| case.faults.is_empty())

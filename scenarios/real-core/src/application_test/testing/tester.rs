@@ -7,7 +7,7 @@ use crate::application_test::description::config::RECOVERY;
 use crate::application_test::planning::{RareWork, Survey, look_ahead};
 use crate::application_test::reporting::artifact::ApplicationArtifact;
 use crate::application_test::reporting::story::{finding, outline};
-use crate::application_test::running::{Case, Fault, History, Mode, Run, Runner};
+use crate::application_test::running::{Case, Fault, History, Mode, Patience, Run, Runner};
 use crate::campaign::fault::Action;
 use crate::campaign::shrink::Shrunk;
 use crate::campaign::workload::{self, Summary, Witness};
@@ -64,7 +64,7 @@ impl<'a> Tester<'a> {
         let mut open = Vec::from_iter(run.history.retries.keys().cloned());
         open.retain(|it| !self.lasting.contains(it));
         for check in open {
-            run = self.runner.outlast(run, &check)?;
+            run = self.runner.outlast(run, &check, Patience::WaitAndJump)?;
             self.lasting.extend(run.history.violation(&check).map(|_| check.clone()));
         }
         Ok(run)
@@ -142,7 +142,12 @@ impl workload::Runner for Tester<'_> {
             run = self.runner.run(run.case)?;
         }
         run = self.outlast_new(run)?;
-        Ok(witness(self.runner.outlast(run, &check)?, &check))
+        Ok(witness(self.runner.outlast(run, &check, Patience::Jump)?, &check))
+    }
+
+    fn confirm_as_new(&mut self, bug: Witness<Self>) -> Result<Option<Witness<Self>>, RealError> {
+        let run = self.runner.outlast(bug.run.run, &bug.violation, Patience::WaitAndJump)?;
+        Ok(witness(run, &bug.violation))
     }
 
     fn reproduce(&mut self, case: Case, like: &Witness<Self>) -> Option<Witness<Self>> {
