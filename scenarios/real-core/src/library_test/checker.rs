@@ -131,6 +131,8 @@ pub(super) struct Violation {
     pub(super) suspect: Option<Suspect>,
     /// For a stall, the event that freed the lock.
     pub(super) freeing: Option<Freeing>,
+    /// For a holder that has lost the lock, when an extension succeeded although its lease had ended.
+    pub(super) late_extension: Option<Time>,
 }
 
 /// The result of checking one history.
@@ -172,6 +174,7 @@ impl Violation {
             depends_on_timing: true,
             suspect: None,
             freeing: None,
+            late_extension: None,
         }
     }
 

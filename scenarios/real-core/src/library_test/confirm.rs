@@ -63,10 +63,6 @@ pub(super) fn is_stall(property: Property) -> bool {
     matches!(property, Property::NoLeak | Property::NoDeadlock | Property::NoLostWakeup)
 }
 
-fn shows(run: &Run, violation: &Violation) -> bool {
-    recurrence(run, violation).is_some()
-}
-
 /// True if a lock was lost without any fault, at a lease that an application would use.
 fn is_plain_loss(case: &Case, bug: &Violation, profile: &Profile) -> bool {
     matches!(bug.property, Property::HolderKeepsLock | Property::MutualExclusion)
@@ -89,7 +85,13 @@ fn at_old_pace(mut case: Case, old_lease_ms: u64) -> Case {
 
 /// Returns true if the run's bug cannot be blamed on a short lease.
 pub(super) fn confirm(runner: &mut Runner<'_>, run: &Run) -> Result<bool, RealError> {
-    let Some(bug) = run.verdict.bug() else { return Ok(false) };
+    Ok(confirmed_run(runner, run)?.is_some())
+}
+
+/// The run to report, unless its bug can be blamed on a short lease. If only a fault at another message
+/// shows the bug with a longer lease, that run is returned, because the first may blame harmless code.
+pub(super) fn confirmed_run(runner: &mut Runner<'_>, run: &Run) -> Result<Option<Run>, RealError> {
+    let Some(bug) = run.verdict.bug() else { return Ok(None) };
     let long_lease = runner.profile.long_lease();
     // On the real clock, a busy machine can delay a report.
     let is_exact = runner.is_deterministic() || bug.property != Property::LossReported;
@@ -97,7 +99,7 @@ pub(super) fn confirm(runner: &mut Runner<'_>, run: &Run) -> Result<bool, RealEr
         || run.case.lease() >= long_lease
         || is_plain_loss(&run.case, bug, &runner.profile)
     {
-        return Ok(true);
+        return Ok(Some(run.clone()));
     }
     // A library's timeouts may end a longer delay of a release. The harm has disappeared in a run
     // without that release, so the short lease did not cause it.
@@ -106,7 +108,7 @@ pub(super) fn confirm(runner: &mut Runner<'_>, run: &Run) -> Result<bool, RealEr
     };
     let is_verified = bug.property == Property::OwnerIsolation && runner.is_deterministic();
     if is_verified && run.case.faults().any(delays_release) {
-        return Ok(true);
+        return Ok(Some(run.clone()));
     }
     let longer = run.case.clone().with_lease(long_lease);
     let mut variants = vec![longer.clone()];
@@ -119,12 +121,15 @@ pub(super) fn confirm(runner: &mut Runner<'_>, run: &Run) -> Result<bool, RealEr
         variants.push(at_old_pace(longer.clone(), run.case.lease_ms));
         variants.extend(nearby(&longer).into_iter().take(NEARBY_CONFIRMATIONS));
     }
+    let triggers = |case: &Case| Vec::from_iter(case.faults().map(|fault| fault.trigger));
     for case in variants {
-        if shows(&runner.run(case)?, bug) {
-            return Ok(true);
+        let other = runner.run(case)?;
+        if recurrence(&other, bug).is_some() {
+            let has_moved = triggers(&other.case) != triggers(&run.case);
+            return Ok(Some(if has_moved { other } else { run.clone() }));
         }
     }
-    Ok(false)
+    Ok(None)
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use super::aims::aimed_like;
 use super::artifact::TestArtifact;
 use super::case::{Case, LOCKS, Start};
 use super::checker::{Verdict, Violation, check};
-use super::confirm::{confirm, recurrence, same_harm_with_fewer_faults};
+use super::confirm::{confirm, confirmed_run, recurrence, same_harm_with_fewer_faults};
 use super::driver::{self, Setup, initialise, warm_up};
 use super::experiments::{aftermath, verify_blame};
 use super::finding::finding;
@@ -246,9 +246,9 @@ impl workload::Runner for Runner<'_> {
         if witness.violation.excuse.is_some() {
             return Ok(Some(witness));
         }
-        if !confirm(self, &witness.run)? {
-            return Ok(None);
-        }
+        let Some(run) = confirmed_run(self, &witness.run)? else { return Ok(None) };
+        let violation = recurrence(&run, &witness.violation).cloned().unwrap_or(witness.violation);
+        let witness = Witness::<Self> { run, violation };
         // Shrinking can be cut short, and the names must not be blamed if one name is enough.
         let controls = controls(witness.case(), &witness.run.history);
         let is_deterministic = self.is_deterministic();

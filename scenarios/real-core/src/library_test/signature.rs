@@ -2,7 +2,7 @@
 //!
 //! Two violations are taken to have one cause if they break the same rule and need a fault in the
 //! same phase, if they follow from a call that was interrupted after the same request, or if both
-//! follow from a wrong clock or a late release. Waiters that oversleep have one cause if they missed the
+//! follow from a wrong clock, a late release or a late extension. Waiters that oversleep have one cause if they missed the
 //! same kind of event. Two leaks have one cause if a call failed after the same request, whichever fault
 //! made it fail. That is a guess, so a case that differs in its rule or its request is kept as a variant
 //! of the finding.
@@ -28,6 +28,8 @@ enum Condition {
     /// What a former holder did to the lock of the next. How it lost its own does not matter.
     ByRelease,
     ByRenewal,
+    /// An extension succeeded after the lease had ended, for whichever reason it was late.
+    LateExtension,
     /// A fault in this phase. One flaw in a call is usually exposed by several kinds of fault.
     FaultIn(Phase),
     WrongClock,
@@ -136,6 +138,7 @@ impl Signature {
         let others = [
             (is_release, Condition::ByRelease),
             (is_foreign && !is_release, Condition::ByRenewal),
+            (violation.late_extension.is_some() && !is_foreign, Condition::LateExtension),
             (run.case.contended_locks().len() > 1, Condition::SeveralNames),
             (run.case.start == Start::Cold, Condition::ColdStart),
             (run.case.shared, Condition::SharedObject),
@@ -239,12 +242,15 @@ impl findings::Cause for Signature {
         let is_same_site = self.is_stall() == other.is_stall()
             && !self.sites.is_empty()
             && self.sites.is_subset(&other.sites);
+        let is_late_extension =
+            [self, other].iter().all(|it| it.conditions.contains(&Condition::LateExtension));
         // These harm whichever guarantee comes first.
         let is_same_cause = [Condition::ByRelease, Condition::WrongClock]
             .iter()
             .any(|it| self.conditions.contains(it));
         (self.rule == other.rule || is_same_stall || is_same_site || is_same_cause)
             && self.conditions.is_subset(&other.conditions)
+            || is_late_extension
             || !self.leftovers.is_empty() && self.leftovers.is_subset(&other.leftovers)
     }
 
@@ -339,6 +345,14 @@ mod tests {
         let clock = signature(MutualExclusion, &[WrongClock]);
         assert!(clock.explains(&signature(OwnerIsolation, &[FaultIn(Acquire), WrongClock])));
         assert!(!clock.explains(&signature(OwnerIsolation, &[FaultIn(Acquire)])));
+    }
+
+    #[test]
+    fn an_extension_that_succeeds_too_late_is_one_bug_whichever_fault_delayed_it() {
+        let claim = signature(Property::LossReported, &[Condition::LateExtension]);
+        let overlap = signature(MutualExclusion, &[Condition::LateExtension, FaultIn(Phase::Hold)]);
+        assert!(overlap.explains(&claim) && claim.explains(&overlap));
+        assert!(!claim.explains(&signature(MutualExclusion, &[FaultIn(Phase::Hold)])));
     }
 
     #[test]

@@ -90,11 +90,15 @@ pub(super) fn story_of(run: &Run, violation: &Violation) -> Vec<StoryLine> {
             |it: &StoryLine| it.at == at.0 && it.node == node && it.text.starts_with(&arrow);
         Some((lines.iter().rposition(is_it)?, why))
     });
-    let is_result = |it: &StoryLine| {
-        it.at == violation.at.0 && it.kind == StoryLineKind::Call && !it.text.starts_with("calls ")
+    let result_at = |at: Time| {
+        lines.iter().position(|it| {
+            it.at == at.0 && it.kind == StoryLineKind::Call && !it.text.starts_with("calls ")
+        })
     };
-    let result = || Some((lines.iter().position(is_result)?, "the violation begins here"));
-    if let Some((index, why)) = request.or_else(result) {
+    let result = || Some((result_at(violation.at)?, "the violation begins here"));
+    let extension = violation.late_extension.and_then(result_at);
+    let extension = extension.map(|it| (it, "this extension succeeds after the end of the lease"));
+    if let Some((index, why)) = request.or(extension).or_else(result) {
         let (at, text) = (lines[index].at, format!("(^ decisive: {why})"));
         let remark = StoryLine { at, node: String::new(), kind: StoryLineKind::Detail, text };
         lines.insert(index + 1, remark);

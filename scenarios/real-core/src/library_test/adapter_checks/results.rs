@@ -325,7 +325,7 @@ pub(super) fn late_release(run: &Run, _: &Profile) -> Verdict {
     match is_done && former.notified.or(former.notified_after_release).is_none() {
         true => failed(
             "the release was `done`. Either the library deletes the lock without comparing its \
-             owner, or the adapter must answer `failed` if the lock was no longer held and \
+             owner or misreads the server's refusal, or the adapter must answer `failed` if the lock was no longer held and \
              `unknown` if the library does not tell",
         ),
         false => Ok(()),

@@ -50,6 +50,7 @@ impl<'a> Checker<'a> {
             traits: traits.into_iter().filter_map(|(is_so, name)| is_so.then_some(name)).collect(),
             rank: if is_brief { Rank::Minor } else { Rank::Cause },
             harm: (at < successor.until).then_some(Harm::TwoHolders),
+            late_extension: self.late_extension(hold, last),
             evident_at: last + self.history.ticks(1),
             // Except after a pause, a blind period ends with a heartbeat, whose interval may be fixed.
             depends_on_timing: self.profile.class() == LockClass::Connection

@@ -3,6 +3,7 @@
 use super::Checker;
 use crate::library_test::case::{Action, BRIEF};
 use crate::library_test::history::{Call, CallKind, Disturbance, Outcome, Record, Suspect};
+use locklab_host::declaration::LockClass;
 use locklab_protocols::time::Time;
 use std::time::Duration;
 
@@ -48,6 +49,15 @@ impl<'a> Checker<'a> {
         held.filter(|call| {
             call.kind == CallKind::Extend || call.is_query() && !self.profile.lacks_check
         })
+    }
+
+    /// The first time up to `at` when an extension returned `held` after the end of a fixed lease.
+    pub(super) fn late_extension(&self, hold: &Hold<'a>, at: Time) -> Option<Time> {
+        (self.profile.class() == LockClass::FixedLease).then_some(())?;
+        let extensions = self.confirmations(hold).filter(|call| call.kind == CallKind::Extend);
+        let answers = extensions.filter(|call| call.asked <= at).filter_map(|call| call.answered);
+        let starts = Vec::from_iter(std::iter::once(hold.granted).chain(answers));
+        starts.windows(2).find(|pair| pair[1] > pair[0] + self.history.lease).map(|pair| pair[1])
     }
 
     /// The faults that overlap a hold up to `at`, or the last lease of its acquire.

@@ -32,6 +32,7 @@ impl<'a> Checker<'a> {
             format!("{name} was granted the lock at {at} while {names} held it (since {since})");
         let mut violation = Violation::new(Property::MutualExclusion, at, summary);
         violation.harm = Some(Harm::TwoHolders);
+        violation.late_extension = self.late_extension(victim, at);
         // A grant that was reported late may have preceded the victim's.
         let may_be_stale = permits > 1 || hold.asked <= since && !self.has_displaced(hold, victim);
         let excuse = self.excuse(victim, at).or(self.excuse(hold, at).filter(|_| may_be_stale));
@@ -48,8 +49,11 @@ impl<'a> Checker<'a> {
             violation.property = Property::OwnerIsolation;
             violation.suspect = Some(suspect);
         } else if is_renewal_hit && at >= since + self.history.lease / 2 {
-            violation.summary +=
-                "; one transient fault ended the renewal, and the holder was not notified";
+            violation.summary += "; one transient fault ended the renewal, and the holder was ";
+            violation.summary += &match victim.record.notified {
+                Some(notified) => format!("notified only {:.3?} later", notified.since(at)),
+                None => "not notified".to_owned(),
+            };
             violation.property = Property::RenewalSurvivesErrors;
         } else {
             violation.summary += &self.end_of_renewal(victim, at).unwrap_or_default();
