@@ -1,6 +1,7 @@
 //! Chooses the cases of a test from the operations of earlier runs.
 
 mod all_copies;
+mod backlog;
 mod baseline;
 mod faults;
 mod jobs;

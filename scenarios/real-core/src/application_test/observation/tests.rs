@@ -205,6 +205,23 @@ fn a_second_grant_is_an_anomaly_only_if_the_first_holder_goes_on() {
 }
 
 #[test]
+fn a_lock_that_a_column_names_may_differ_between_two_grants() {
+    let has_two_holders = |key: &str| {
+        let mut script = Script::default();
+        for worker in [0, 1] {
+            script.worker = worker;
+            script.sql(&format!("SELECT pg_try_advisory_lock({key}) FROM jobs"), "SELECT 1=t");
+        }
+        script.worker = 0;
+        script.sql("INSERT INTO rollups VALUES (1)", "INSERT 0 1");
+        !anomalies(script.operations(), |it| it.request.is_cumulative).is_empty()
+    };
+    let constants = ["1, 2", "'7'::bigint", "CAST(7 AS bigint)", "pg_catalog.hashtext('a')"];
+    assert_eq!(constants.map(has_two_holders), [true; 4]);
+    assert_eq!(["1, jobs.key", "hashtext(name)", "id::bigint"].map(has_two_holders), [false; 3]);
+}
+
+#[test]
 fn a_release_that_the_holder_is_refused_is_a_leak() {
     for (answer, expected) in [("t", &[][..]), ("f", &[Anomaly::Leak(1, 2)])] {
         let mut script = Script::default();

@@ -4,7 +4,7 @@ use super::faults::{Place, all_faults, is_distinct, place};
 use super::points::{Phase, Point, Trace, one_per_transaction, repeats_crash, transaction_ends};
 use super::survey::Survey;
 use super::tier::{Planned, Tier};
-use super::{all_copies, long, order, races, rejections, waits};
+use super::{all_copies, backlog, long, order, races, rejections, waits};
 use crate::application_test::description::application::Application;
 use crate::application_test::observation::{Effect, Party};
 use crate::application_test::running::{Case, Fault, QUICK_RESTART, Site};
@@ -99,7 +99,7 @@ impl Standard {
         for action in [Action::Crash, Action::Reset, pause] {
             planner.at_steps(Tier::Heartbeats, base, &transaction_ends(&heartbeats), action);
         }
-        planner.add(Tier::Long, base, long::outages(application, &points));
+        planner.outages(&points, &trace);
         let (beyond_leases, omission) = long::beyond_leases(application, survey, &work);
         planner.cases.extend(beyond_leases.into_iter().map(|case| Tier::Long.plan(case)));
         planner.other_kinds();
@@ -180,6 +180,20 @@ impl Planner<'_> {
             .extend(later.into_iter().chain(races.others).map(|it| base.with_faults(vec![it])));
     }
 
+    /// Adds a long outage of each server, and one that finds the workers idle although a job is left.
+    fn outages(&mut self, points: &[Point<'_>], trace: &Trace<'_>) {
+        let Self { application, survey, .. } = *self;
+        let outages = long::outages(application, points);
+        self.add(Tier::Long, &survey.base, outages.clone());
+        for outage in outages {
+            let mut blocked =
+                waits::blocked(survey).filter_map(|it| it.fault(application, outage.action));
+            let idle = blocked.find(|it| it.peer == outage.peer).unwrap_or(outage);
+            let cases = backlog::cases(application, survey, trace, &idle);
+            self.cases.extend(cases.into_iter().map(|case| Tier::Long.plan(case)));
+        }
+    }
+
     /// Adds the faults that hit all workers while they boot.
     fn boot(&mut self) {
         let Self { application, survey, .. } = *self;
@@ -249,6 +263,12 @@ impl Planner<'_> {
         let Self { application, survey, .. } = *self;
         let (base, size) = (&survey.base, survey.sizes[0]);
         let restart = Action::RestartServer(Server::Leader, QUICK_RESTART);
+        // The other jobs are then still waiting, so a check notices workers that do not reconnect.
+        let first_job = work.iter().position(|it| survey.focus.covers(it.operation));
+        let in_job = first_job.and_then(|end| {
+            work[..=end].iter().rev().find_map(|it| it.after(application, restart))
+        });
+        self.add(Tier::Others, base, in_job);
         self.add(
             Tier::Others,
             base,

@@ -49,7 +49,8 @@ impl<'a> Runs<'a> {
         by_value.or_else(|| {
             let [usual, groups] =
                 [self.usual, self.steps].map(|it| work_by(it, |it| Some(it.request())));
-            let is_new = |kind: &str, first: usize| {
+            let is_new = |kind: &str, all: &[usize]| {
+                let first = all[0];
                 let alike =
                     Vec::from_iter(usual.iter().filter(|it| it.0.0 == kind).map(|it| it.1.len()));
                 match self.is_compared {
@@ -57,14 +58,16 @@ impl<'a> Runs<'a> {
                         alike.iter().all(|it| *it == 1)
                             && (alike.len() > 2 || !alike.is_empty() && self.is_job(first))
                     }
-                    // Work differs from one request to the next, and a heartbeat does not.
+                    // Unlike a heartbeat, work differs from one request to the next, or is done once.
                     false => {
-                        self.is_job(first) && groups.keys().filter(|it| it.0 == kind).count() > 1
+                        let varies = groups.keys().filter(|it| it.0 == kind).count() > 1;
+                        let workers =
+                            BTreeSet::from_iter(all.iter().map(|it| self.steps[*it].slot));
+                        self.is_job(first) && (varies || workers.len() == all.len())
                     }
                 }
             };
-            let twice =
-                groups.iter().filter(|((kind, _), all)| all.len() > 1 && is_new(kind, all[0]));
+            let twice = groups.iter().filter(|((kind, _), all)| all.len() > 1 && is_new(kind, all));
             let earliest = twice.map(|it| it.1).min_by_key(|it| it[1]);
             Some((
                 earliest.filter(|_| !self.named().is_some_and(words::is_identifier))?.clone(),
@@ -88,7 +91,8 @@ impl<'a> Runs<'a> {
             |it: &Step| it.kind == step.kind || it.role == Role::Event && it.text == "starts";
         let cycle = own.take_while(|it| !is_boundary(&self.steps[*it]));
         let mut is_cause = |it: &'a Step| {
-            it.is_exchange() && !(it.is_write && it.is_denied) && seen.insert(&it.kind)
+            let is_retry = it.is_write && it.is_denied && it.lock().is_none();
+            it.is_exchange() && !is_retry && seen.insert(&it.kind)
         };
         cycle.filter(|it| is_cause(&self.steps[*it])).collect()
     }
@@ -114,6 +118,10 @@ impl<'a> Runs<'a> {
             self.grants(&causes, picks);
         }
         for (work, causes) in pair.into_iter().zip(&causes) {
+            let mut locks = causes.iter().filter(|it| self.steps[**it].lock().is_some());
+            let refusal = locks.next().filter(|it| self.steps[**it].is_denied);
+            let note = "this is refused, but the worker goes on";
+            picks.extend(refusal.map(|it| Pick::step(Tier::Decisive, *it).noted(note.to_owned())));
             let request = self.steps[work].request();
             let (related, others): (Vec<_>, Vec<_>) = causes.iter().copied().partition(|it| {
                 let object = self.steps[*it].object();

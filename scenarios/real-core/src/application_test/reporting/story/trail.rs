@@ -191,6 +191,7 @@ impl<'a> Runs<'a> {
         if known.is_empty() {
             // The check has read what this writes.
             known.extend(self.positions(self.start, |it| it.is_work && it.is_change()).next());
+            picks.extend(known.iter().map(|it| Pick::counted(Tier::Cause, *it)));
         }
         let Some(&first) = known.iter().min() else { return };
         let last = known.iter().max().filter(|_| !harm.is_empty()).map(|it| self.steps[*it].end());

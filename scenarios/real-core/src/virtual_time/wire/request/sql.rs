@@ -266,6 +266,30 @@ fn tables(terms: &[Term]) -> Vec<Access> {
     all
 }
 
+/// Whether the arguments of a call, from their opening parenthesis on, use a column. The statement then
+/// does not show which lock it takes.
+fn has_column_argument(terms: &[Term]) -> bool {
+    let mut depth = 0;
+    let mut is_type = false;
+    for (at, term) in terms.iter().enumerate() {
+        match term {
+            Term::Sign(Token::LParen) => depth += 1,
+            Term::Sign(Token::RParen) if depth <= 1 => break,
+            Term::Sign(Token::RParen) => depth -= 1,
+            Term::Word(_, word) if *word != K::AS && *word != K::SELECT && !is_type => {
+                let is_call =
+                    name(terms, at).is_some_and(|it| is_sign(terms, it.1, &Token::LParen));
+                if !is_call {
+                    return true;
+                }
+            }
+            _ => {}
+        }
+        is_type = matches!(term, Term::Sign(Token::DoubleColon) | Term::Word(_, K::AS));
+    }
+    false
+}
+
 /// Adds the effects of functions. One that the application has defined may change anything.
 fn calls(terms: &[Term], request: &mut Request) {
     let has_tables = !request.accesses.is_empty();
@@ -292,7 +316,8 @@ fn calls(terms: &[Term], request: &mut Request) {
             let is_release = function.contains("unlock") || function == "release_lock";
             let is_exclusive = !function.ends_with("shared") && !function.ends_with("all");
             let used = if is_release { SessionLock::Release } else { SessionLock::Acquire };
-            request.lock = is_exclusive.then(|| used(lock));
+            let is_known = is_exclusive && !has_column_argument(&terms[end..]);
+            request.lock = is_known.then(|| used(lock));
             request.is_claim |= !is_release;
             if request.effect == Effect::Read {
                 request.empty_reply = EmptyReply::Unchanged;
