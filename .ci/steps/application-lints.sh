@@ -48,6 +48,8 @@ done
 mypy --strict --ignore-missing-imports --allow-untyped-decorators --cache-dir "$scratch/mypy" "$examples/celery-rabbitmq"
 mypy --strict --ignore-missing-imports --disable-error-code import-untyped --allow-untyped-decorators --allow-subclassing-any \
     --cache-dir "$scratch/mypy" "$examples/django-mysql"
+mypy --strict --ignore-missing-imports --allow-untyped-decorators --allow-subclassing-any \
+    --cache-dir "$scratch/mypy" "$examples/benchmark/redbeat-lock"
 for application in "$examples"/benchmark/{http-error,late-reaper,out*,overdraft,pgbouncer-*,re*-before-*,waffle-*}; do
     mypy --strict --ignore-missing-imports --disable-error-code import-untyped --allow-untyped-decorators --cache-dir "$scratch/mypy" "$application"
 done
@@ -57,7 +59,7 @@ done
 check_gofmt "$examples"
 cp -R "$examples/bullmq" "$scratch/"
 (cd "$scratch/bullmq" && npm install --silent && npm run --silent lint)
-for application in bull-reconnect cron-stall knex; do
+for application in bull-reconnect bullmq-outage cron-stall knex; do
     cp -R "$examples/benchmark/$application" "$scratch/bullmq/"
     (
         cd "$scratch/bullmq/$application"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Checks that `locklab test`, without tuning, finds the bug of each application for the right reason, and passes its fixed form.
+# Checks that `locklab test`, without tuning, finds the bug of each application for the right reason, and passes its fixed form,
+# if it has one.
 # It prints a Markdown table, and takes about three CPU hours. Run it again to continue; another build of Locklab starts afresh.
 # It exits with 3 after an unexpected result.
 #
@@ -29,8 +30,10 @@ declare -A reasons=(
     [etcd-leader]='returns the row'
     [shedlock]='returns the row'
     [web-service]='BUG every-order-is-stored-once'
+    [asynq-recoverer]='mail got no request .* after a crash'
     [blocked-job-wakeup]='returns the row .* after a race'
     [bull-reconnect]='finished work stays at .* after a server crash .* and a server crash'
+    [bullmq-outage]='mail got no request .* and a server crash'
     [celery-eta]='reminders, without any fault'
     [celery-reconnect]='finished work stays at .* after a (connection reset|server crash)'
     [crash-loop]='fails at every start'
@@ -50,14 +53,17 @@ declare -A reasons=(
     [listen-gap]='returns the row .* after a connection reset'
     [outbox-gap]='after a race'
     [overdraft]='the balance is -.* after a race'
+    [pg-migrate-lock]='without any fault.* this is refused, but the worker goes on'
     [pgbouncer-migration]='does not answer on web-'
-    [read-before-lock]='after a race'
+    [read-before-lock]='returns the row .* after a (race|pause)'
     [recharge-before-credit]='the card was billed .* after a (crash|connection reset)'
+    [redbeat-lock]='was scheduled 2 times.* acquire_distributed_beat_lock'
     [redsync-failover]='the same number.* replica becomes the leader .* the second grant'
-    [release-before-commit]='after a race'
+    [release-before-commit]='after a race|RELEASE_LOCK.* the second grant.* COMMIT'
     [resent-push]='mail got 2 requests .* after a connection reset'
     [river-periodic]='no report in the period'
     [rq]='is lost, with status b.queued., after a (crash|connection reset)'
+    [saq-restart]='mail got no request .* after a server crash'
     [script-cache-restart]='finished work stays at .* after a server crash'
     [stale-watch-retry]='have not finished.* after a race'
     [tokio-slow-call]='imported twice, after a delay of 6'
@@ -103,6 +109,7 @@ failed=0
 printf '| Application | Form | Result | Runs | CPU seconds |\n| --- | --- | --- | --: | --: |\n'
 for name in "${names[@]}"; do
     for form in ${FORMS:-0 1}; do
+        [[ $form == 0 ]] || grep --quiet --no-messages FIXED "$here"/{,benchmark/}"$name"/app.toml || continue
         report=$reports/$name-$form
         [[ -s $report.status ]] || run_test "$name" "$form" "$report"
         case $form-$(cat "$report.status" 2> /dev/null || true) in

@@ -143,6 +143,10 @@ impl<'a> Runs<'a> {
             let next = self.positions(work + 1, is_next).next();
             let next = next.filter(|it| self.steps[*it].is_write || self.steps[*it].is_commit());
             picks.extend(next.map(|it| Pick::step(Tier::Context, it)));
+            // The other worker cannot see the work until it is committed, which may follow that release.
+            let is_open = step.operation.as_ref().is_some_and(|it| it.is_uncommitted);
+            let mut commits = self.positions(work + 1, |it| it.slot == step.slot && it.is_commit());
+            picks.extend(commits.next().filter(|_| is_open).map(|it| Pick::step(Tier::Cause, it)));
         }
     }
 
