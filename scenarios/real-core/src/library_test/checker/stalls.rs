@@ -170,7 +170,21 @@ impl<'a> Checker<'a> {
             .iter()
             .any(|it| it.origin == Origin::Repair && it.action.stops_client());
         let is_free = !history.stays_taken && !history.is_cut_short && !is_repaired;
-        is_free && stall.record.granted().is_none() && self.freeing(stall).is_some()
+        is_free
+            && stall.record.granted().is_none()
+            && self.freeing(stall).is_some()
+            && !self.keeps_trying(stall)
+    }
+
+    /// True if a waiter has repeated its first request for the lock during a stall. It has then missed
+    /// nothing, and the servers still refuse it.
+    fn keeps_trying(&self, &Stall { record, from, to, .. }: &Stall<'_>) -> bool {
+        let attempts = |period| {
+            let requests = self.history.requests(record.client, period);
+            requests.filter(|(_, it)| it.names(&record.lock)).map(|(_, it)| it.shape())
+        };
+        let first = record.acquire().and_then(|call| attempts((call.asked, from)).next());
+        attempts((from, to)).filter(|it| Some(*it) == first).count() > 1
     }
 
     /// The one of two stalled waiters that a control run can do without. If the other then stalls

@@ -140,6 +140,14 @@ fn an_auditor_that_misses_an_expiry_shows_a_leak_only_if_the_lock_stays_taken() 
     let found = |stays_taken| rule(&History { stays_taken, ..history.clone() }, &fixed_lease());
     assert_eq!(found(false), Some((Property::NoLostWakeup, None)));
     assert_eq!(found(true), Some((Property::NoLeak, None)));
+
+    let poll = |at| {
+        let text = "SET L1 me NX".to_owned();
+        let message = Message { client: 3, server: 0, is_request: true, sent: time(at), text };
+        (time(at), Entry::Message(message))
+    };
+    let polling = History { log: (210..8200).step_by(500).map(poll).collect(), ..history };
+    assert_eq!(rule(&polling, &fixed_lease()), Some((Property::NoLeak, None)));
 }
 
 #[test]
