@@ -1,7 +1,8 @@
 //! The leader's part of the lock service: it replies to clients and times their sessions.
 //!
 //! The lock table has no clock. The leader keeps a timer for each session, and proposes the
-//! session's expiry when that timer fires. The `products_` hooks do nothing in the reference lock.
+//! session's expiry when that timer fires. The `products_` hooks imitate other lock services, and do
+//! nothing in the reference lock.
 
 use super::lock_table::{Consequence, Operation, SessionId};
 use super::log::{Index, Proposal};
@@ -83,7 +84,8 @@ impl RaftServer {
         time.unwrap_or_else(|| self.settings.session_time()).shortest
     }
 
-    /// Reports that the lease of a session begins, unless a later grant will restart it.
+    /// Tells the monitors that the lease of a session begins, if they count leases from the session
+    /// and not from the grant.
     fn report_session(&self, id: SessionId, lease: Duration, out: &mut Outbox) {
         if !self.settings.service.rules().grant_renews
             && let Some(session) = self.table.session(id)
@@ -95,7 +97,9 @@ impl RaftServer {
     /// Restarts every session's timer, once a new leader has applied all earlier entries.
     ///
     /// The leader does not know when a session was last renewed, so it allows a full lease from now.
-    /// Every renewal that an earlier leader answered was sent before now, so no lease ends early.
+    /// Every renewal that an earlier leader answered was sent before now. A client counts from
+    /// sending it, and trusts its session for `drift_percent` less than a lease. So no lease ends
+    /// early, unless the rates of the two clocks differ by more than that.
     /// In exchange, each election can delay freeing a crashed owner's lock by up to one lease.
     pub(super) fn restart_leases(&mut self, out: &mut Outbox) {
         if self.settings.election_extension.is_some() {

@@ -4,18 +4,18 @@
 //! entries have identical tables. A lease expiry is a log entry too.
 //!
 //! A lock belongs to a client's *session* (dissertation, section 6.3). The session id is the index
-//! of the entry that opened it, so it is never reused, and a command for an unknown session fails.
-//! Each command has a sequence number in its session and takes effect once, however often it
-//! appears in the log. Its response is cached until the client acknowledges it.
+//! of the entry that opened it, so it is unique while the log survives. A command for an unknown
+//! session fails. Each command has a sequence number in its session and takes effect once, however
+//! often it appears in the log. Its response is cached until the client acknowledges it.
 //!
 //! A request that cannot be granted immediately waits in the lock's FIFO queue. A request for
 //! several locks joins all their queues in the same entry, and is granted atomically when it heads
-//! each queue and all its locks are free, so waiters cannot form a cycle. The token is the index of
-//! the entry that causes the grant: the request itself, a release, a cancellation or the end of a
-//! session.
+//! the queue of each lock that it lacks, and those are free. Clients that hold nothing while they
+//! wait therefore cannot deadlock. The token is the index of the entry that causes the grant: the
+//! request itself, a release, a cancellation or the end of a session.
 //!
-//! Several sessions can hold a lock in read mode. Readers and writers share the queue, so a reader
-//! never overtakes a waiting writer.
+//! Several sessions can hold a lock in read mode. Readers and writers share the queue, so a new
+//! reader never overtakes a waiting writer.
 
 mod command;
 mod extensions;
@@ -42,7 +42,7 @@ pub struct Hold {
     pub session: SessionId,
     /// The request of the session that was granted last.
     pub sequence: Sequence,
-    /// The index of the entry that granted that request.
+    /// Its fencing token. In the reference lock, that is the index of the entry that granted it.
     pub token: Token,
     /// The number of releases that free the lock.
     pub depth: u32,
@@ -90,7 +90,9 @@ struct Applying<'a> {
 
 impl Applying<'_> {
     /// Returns the fencing token of the grants that this entry causes: its index in the log. Every
-    /// later leader has the same entry at that index, so no failover can repeat or lower a token.
+    /// later leader has the same entry at that index, because a server votes only for a candidate
+    /// whose log is at least as up to date as its own (section 5.4.1). So no failover can repeat or
+    /// lower a token.
     fn token(&self) -> Token {
         Token(self.index.0)
     }

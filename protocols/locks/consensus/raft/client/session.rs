@@ -25,8 +25,7 @@ pub(super) enum SessionState {
 pub(super) struct Attempts {
     /// The number of the last attempt.
     last: u64,
-    /// The attempts whose time is not over, and which would renew the session if they were
-    /// answered.
+    /// The unexpired attempts, which would renew the session if they were answered.
     valid: BTreeSet<u64>,
     /// The attempt from which the session's time counts.
     pub(super) relied_on: u64,
@@ -89,7 +88,7 @@ impl RaftClient {
         match self.session {
             SessionState::Open(_) if self.products.outage.is_unrenewed => self.poll_session(fx),
             SessionState::Open(_) => self.attempt(fx),
-            // A short session may take longer to open than until its first renewal, and must not go without.
+            // Keep the timer running, because opening can take longer than a renewal interval.
             SessionState::Opening => {
                 fx.arm(RaftClientTimer::Renew, Clock::Monotonic, self.settings.renew_every());
             }
@@ -143,9 +142,9 @@ impl RaftClient {
             attempts.unanswered = None;
         }
         if let Belief::SinceAnswer(_) = self.settings.belief() {
-            let looks = self.settings.service.rules().client_late;
+            let check_delay = self.settings.service.rules().client_late;
             let validity = self.settings.validity();
-            let ends = validity..=validity + looks;
+            let ends = validity..=validity + check_delay;
             fx.arm(RaftClientTimer::Validity(number), Clock::Monotonic, ends);
         } else if let Some(silence) = self.settings.abandons_after() {
             fx.arm(RaftClientTimer::Validity(number), Clock::Monotonic, silence);
