@@ -25,5 +25,7 @@ class Scheduler(RedBeatScheduler):
 @app.task(bind=True)
 def report(self: Task, number: int) -> None:
     body = json.dumps({"number": number, "task": self.request.id}).encode()
-    request = urllib.request.Request(os.environ["MAIL_URL"] + "/send", body, {"Content-Type": "application/json"})
+    request = urllib.request.Request(
+        os.environ["MAIL_URL"] + "/send", body, {"Content-Type": "application/json"}
+    )
     urllib.request.urlopen(request, timeout=10).read()
