@@ -4,6 +4,7 @@
 //! After a change, `LOCKLAB_REWRITE=1 cargo thorough -- --include-ignored pages::shown` writes the outputs and the
 //! pages that are made anew; read the difference before you commit it.
 
+mod counterexample;
 mod links;
 mod made;
 mod markdown;
