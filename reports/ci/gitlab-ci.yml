@@ -1,6 +1,6 @@
 # GitLab CI: the gate on every merge request, and a comparison and a search in a scheduled pipeline. Copy this file to
 # .gitlab-ci.yml, delete the jobs that you do not need, and add a nightly schedule under Build > Pipeline schedules.
-# It expects Locklab as a submodule in locklab/.
+# It expects Locklab as a submodule in locklab/. Do not add `--quiet`: GitLab drops a job that prints nothing for an hour.
 stages: [build, test, merge]
 
 workflow:
@@ -48,7 +48,7 @@ compare:
   script:
     - |
       locklab compare --seeds 1000 --first-seed $((CI_PIPELINE_IID * 1000)) \
-        --shard "$CI_NODE_INDEX/$CI_NODE_TOTAL" --quiet --json "part-$CI_NODE_INDEX.json"
+        --shard "$CI_NODE_INDEX/$CI_NODE_TOTAL" --json "part-$CI_NODE_INDEX.json"
   artifacts: { paths: [part-*.json], expire_in: 3 days }
 
 merge-comparison:
@@ -71,7 +71,7 @@ search:
     # Exit codes 1 and 3 are verdicts, which `merge` gives for all shards together.
     - |
       first=$(((CI_PIPELINE_IID * 1000 + CI_NODE_INDEX) * 100000000))
-      locklab search --time 1h --quiet --corpus corpus --first-seed "$first" \
+      locklab search --time 1h --corpus corpus --first-seed "$first" \
         --out "findings-$CI_NODE_INDEX" --json "search-$CI_NODE_INDEX.json" || [[ $? == [13] ]]
   artifacts: { when: always, paths: [findings-*, search-*.json] }
 

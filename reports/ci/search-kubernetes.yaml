@@ -39,7 +39,7 @@ spec:
                   night=$(($(date +%s) / 86400))
                   first=$(((night * 1000 + part) * 100000000))
                   out=/search/$(date -u +%F)
-                  exec locklab search --time 6h --jobs 2 --quiet --first-seed "$first" --corpus "/search/corpus-$part" \
+                  exec locklab search --time 6h --jobs 2 --first-seed "$first" --corpus "/search/corpus-$part" \
                       --out "$out/findings-$part" --json "$out/search-$part.json"
               resources:
                 requests: { cpu: "2", memory: 3Gi }

@@ -23,5 +23,5 @@ part=$SLURM_ARRAY_TASK_ID
 out=search-$SLURM_ARRAY_JOB_ID
 # Each job and each shard needs its own seed range, or they would all generate the same scenarios.
 first=$(((SLURM_ARRAY_JOB_ID * 100 + part) * 100000000))
-exec locklab search --time "${SEARCH_TIME:-6h}" --jobs "${SLURM_CPUS_PER_TASK:-1}" --quiet \
+exec locklab search --time "${SEARCH_TIME:-6h}" --jobs "${SLURM_CPUS_PER_TASK:-1}" \
     --first-seed "$first" --corpus "corpus-$part" --out "$out/findings-$part" --json "$out/search-$part.json"

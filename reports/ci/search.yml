@@ -27,7 +27,7 @@ jobs:
       # Exit codes 1 and 3 are verdicts, which `merge` gives for all shards together.
       - run: |
           first=$(((GITHUB_RUN_NUMBER * 1000 + ${{ matrix.number }}) * 100000000))
-          locklab search --time 1h --quiet --corpus corpus --out findings --first-seed "$first" \
+          locklab search --time 1h --corpus corpus --out findings --first-seed "$first" \
             --json findings/search-${{ matrix.number }}.json || [[ $? == [13] ]]
       - if: always()
         uses: actions/upload-artifact@v7

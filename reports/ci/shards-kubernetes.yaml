@@ -25,7 +25,7 @@ spec:
           args:
             - |
               part=$((JOB_COMPLETION_INDEX + 1))
-              exec locklab compare --seeds 1000 --first-seed "$FIRST_SEED" --shard "$part/8" --jobs 2 --quiet \
+              exec locklab compare --seeds 1000 --first-seed "$FIRST_SEED" --shard "$part/8" --jobs 2 \
                   --json "/parts/$FIRST_SEED/part-$part.json"
           resources:
             requests: { cpu: "2", memory: 2Gi }

@@ -15,4 +15,4 @@
 #SBATCH --time=02:00:00
 part=$SLURM_ARRAY_TASK_ID
 RAYON_NUM_THREADS=${SLURM_CPUS_PER_TASK:-1} \
-    exec locklab compare --seeds "${SEEDS:-1000}" --shard "$part/8" --quiet --json "part-$part.json" "$@"
+    exec locklab compare --seeds "${SEEDS:-1000}" --shard "$part/8" --json "part-$part.json" "$@"

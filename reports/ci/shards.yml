@@ -23,7 +23,7 @@ jobs:
       # A repeated job keeps its run number, and so its seeds.
       - run: |
           locklab compare --seeds 1000 --first-seed $((GITHUB_RUN_NUMBER * 1000)) \
-            --shard ${{ matrix.number }}/8 --quiet --json part-${{ matrix.number }}.json
+            --shard ${{ matrix.number }}/8 --json part-${{ matrix.number }}.json
       - uses: actions/upload-artifact@v7
         with: { name: "part-${{ matrix.number }}", path: "part-${{ matrix.number }}.json", overwrite: true, retention-days: 3 }
   merge:

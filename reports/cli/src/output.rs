@@ -7,6 +7,7 @@ mod claims;
 mod file;
 mod folder;
 mod format;
+pub(crate) mod progress;
 pub(crate) mod report_files;
 mod text;
 mod unfinished;

@@ -4,10 +4,9 @@ pub(crate) mod questions;
 
 use crate::error::CliError;
 use crate::options::named::library;
+use crate::output::progress;
 use crate::stop::{runs_are_made, stop_runs_on_ctrl_c};
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use locklab_formats::report::Seeds;
-use locklab_formats::terminal::is_watched;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::suite::{Comparison, Suite, SuiteProgress};
@@ -44,11 +43,11 @@ pub(crate) fn suite<'a>(
 
 /// Runs a suite until `stop` is set.
 pub(crate) fn run_suite(stop: &AtomicBool, suite: Suite<'_>, quiet: bool) -> Comparison {
-    let bar = bar(quiet, "runs");
+    let bar = progress::bar(quiet, "runs");
     let on_progress = |progress: SuiteProgress<'_>| {
+        bar.set_length(progress.total);
+        bar.set_position(bar.position().max(progress.done));
         if !bar.is_hidden() {
-            bar.set_length(progress.total);
-            bar.set_position(bar.position().max(progress.done));
             bar.set_message(format!("{} in {}", progress.protocol, progress.scenario));
         }
     };
@@ -56,15 +55,4 @@ pub(crate) fn run_suite(stop: &AtomicBool, suite: Suite<'_>, quiet: bool) -> Com
     runs_are_made();
     bar.finish_and_clear();
     comparison
-}
-
-/// Returns a progress bar that counts in this unit.
-pub(crate) fn bar(quiet: bool, unit: &str) -> ProgressBar {
-    let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::hidden());
-    if !quiet && is_watched() {
-        bar.set_draw_target(ProgressDrawTarget::stderr());
-        let template = format!("{{bar:30}} {{pos}}/{{len}} {unit}, {{eta}} left  {{msg}}");
-        bar.set_style(ProgressStyle::with_template(&template).expect("the template is valid"));
-    }
-    bar
 }

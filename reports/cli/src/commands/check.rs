@@ -8,12 +8,12 @@ mod walks;
 
 use crate::error::CliError;
 use crate::options::jobs::Jobs;
-use crate::output::{self, note};
+use crate::output::{self, note, progress};
 use clap::{ArgGroup, Args, value_parser};
-use indicatif::{ProgressBar, ProgressDrawTarget};
+use indicatif::ProgressBar;
 use locklab_formats::checks::THEOREM;
 use locklab_formats::exit::Exit;
-use locklab_formats::terminal::{Terminal, is_watched, many};
+use locklab_formats::terminal::{Terminal, many};
 use locklab_models::defaults::are_derived;
 use locklab_models::{Limits, MOST_NODES, ModelCheck, SearchProgress, model_checks};
 use locklab_protocols::family::Description;
@@ -232,15 +232,8 @@ struct Watch {
 
 impl Watch {
     fn new(quiet: bool, (place, all): (usize, usize), protocol: &str) -> Self {
-        let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::hidden());
-        if !quiet && is_watched() {
-            bar.set_draw_target(ProgressDrawTarget::stderr());
-            bar.set_prefix(format!("{place}/{all} {protocol}"));
-            let template = "{prefix}: {wide_msg}";
-            bar.set_style(
-                indicatif::ProgressStyle::with_template(template).expect("the template is valid"),
-            );
-        }
+        let bar = progress::styled_bar(quiet, "states", "{prefix}: {wide_msg}");
+        bar.set_prefix(format!("{place}/{all} {protocol}"));
         Self { bar, counted: "states", budget: None }
     }
 
@@ -261,8 +254,9 @@ impl Watch {
         let mut full = false;
         let mut watch = |progress: SearchProgress| {
             let now = self.bar.elapsed();
-            if !self.bar.is_hidden() && now > told + Duration::from_millis(200) {
+            if now > told + Duration::from_millis(200) {
                 told = now;
+                self.bar.set_position(progress.generated as u64);
                 self.bar.set_message(self.words(progress));
             }
             if now > looked + Duration::from_millis(100) {

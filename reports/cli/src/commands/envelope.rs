@@ -7,17 +7,17 @@ use crate::error::CliError;
 use crate::options::jobs::Jobs;
 use crate::options::named::library::LibraryOptions;
 use crate::options::overrides::{OwnNumberOptions, fits_envelopes, options, yours};
-use crate::output::{self, Output, note};
+use crate::output::{self, Output, note, progress};
 use crate::stop::stop_runs_on_ctrl_c;
 use clap::builder::{ArgPredicate, PossibleValue, PossibleValuesParser};
 use clap::{Args, value_parser};
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use indicatif::ProgressBar;
 use locklab_formats::ReplayCommands;
 use locklab_formats::advice::LimitTable;
 use locklab_formats::envelope::{EnvelopeReport, EnvelopeRow, OwnAmount, SCHEMA, chart};
 use locklab_formats::exit::Exit;
 use locklab_formats::html;
-use locklab_formats::terminal::{Terminal, is_watched};
+use locklab_formats::terminal::Terminal;
 use locklab_protocols::contract::Guarantee;
 use locklab_protocols::text::percent;
 use locklab_scenarios::envelope::{
@@ -178,7 +178,9 @@ impl Envelope {
             .iter()
             .flat_map(|over| registry.entries().iter().map(move |entry| (*over, entry)))
             .collect();
-        let bar = self.bar(pairs.len() as u64 * max_probes(measures.len()));
+        let template = "{bar:30} {percent} %, {eta} left  {msg}";
+        let bar = progress::styled_bar(self.quiet, "probes", template);
+        bar.set_length(pairs.len() as u64 * max_probes(measures.len()));
         let of_pair = |(over, entry): &(ScalableFault, &RegisteredLock)| {
             self.of_pair(*over, entry, &measures, (store, stop, &bar))
         };
@@ -271,16 +273,6 @@ impl Envelope {
         let availability = Measure::Availability(self.availability * 10);
         let available = self.guarantees.is_empty() || asked("availability");
         guarantees.chain(available.then_some(availability)).collect()
-    }
-
-    fn bar(&self, amounts: u64) -> ProgressBar {
-        let bar = ProgressBar::with_draw_target(Some(amounts), ProgressDrawTarget::hidden());
-        if !self.quiet && is_watched() {
-            bar.set_draw_target(ProgressDrawTarget::stderr());
-            let template = "{bar:30} {percent} %, {eta} left  {msg}";
-            bar.set_style(ProgressStyle::with_template(template).expect("the template is valid"));
-        }
-        bar
     }
 }
 

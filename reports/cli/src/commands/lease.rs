@@ -5,8 +5,7 @@ use crate::options::deployment::DeploymentOptions;
 use crate::options::named::library::{LibraryOptions, is_library};
 use crate::options::named::product_notes;
 use crate::options::overrides::{SystemOptions, fits_lease};
-use crate::output::{self, Output, note};
-use crate::runs;
+use crate::output::{self, Output, note, progress};
 use crate::stop::end_on_ctrl_c;
 use clap::{Args, value_parser};
 use locklab_formats::advice::{LimitTable, TradeOff};
@@ -88,7 +87,7 @@ impl Lease {
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let page = self.html.as_deref().map(Output::at).transpose()?;
         end_on_ctrl_c()?;
-        let bar = runs::bar(self.quiet, "leases");
+        let bar = progress::bar(self.quiet, "leases");
         bar.set_length(pairs.len() as u64);
         let rows = pairs.par_iter().map(|(lock, lease)| self.row(lock, *lease));
         let rows = rows.inspect(|_| bar.inc(1)).collect();

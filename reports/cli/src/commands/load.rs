@@ -8,8 +8,7 @@ use crate::input::read_text;
 use crate::options::deployment::DeploymentOptions;
 use crate::options::named;
 use crate::options::overrides::OwnNumberOptions;
-use crate::output::{self, Output, note};
-use crate::runs;
+use crate::output::{self, Output, note, progress};
 use crate::stop::stop_runs_on_ctrl_c;
 use clap::{Args, value_parser};
 use locklab_formats::ReplayCommands;
@@ -232,7 +231,7 @@ impl Load {
                 &format!("skipped because the scenario does not apply: {}", names.join(", ")),
             );
         }
-        let bar = runs::bar(self.quiet, "curves");
+        let bar = progress::bar(self.quiet, "curves");
         bar.set_length(pairs.len() as u64);
         let found = pairs.par_iter().map(|(entry, situation)| {
             let Situation { place, groups, .. } = **situation;

@@ -3,12 +3,11 @@
 mod rows;
 
 use crate::error::CliError;
-use crate::output::{self, Output, note};
+use crate::output::{self, Output, note, progress};
 use crate::stop::on_ctrl_c;
 use clap::{Args, value_parser};
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use locklab_formats::exit::Exit;
-use locklab_formats::terminal::{Terminal, is_watched};
+use locklab_formats::terminal::Terminal;
 use locklab_models::model_checks;
 use locklab_mutation_testing::build_folder::BuildFolder;
 use locklab_mutation_testing::kept;
@@ -170,7 +169,9 @@ impl Mutants {
         let rows = Rows::new(score, chosen, json.filter(|_| file.is_some()), self.quiet);
         let needed = |place: &usize| jobs.iter().any(|job| job.batch == *place);
         let needed: Vec<usize> = (0..batches.len()).filter(needed).collect();
-        let bar = self.bar(jobs.len() + needed.len());
+        let template = "{bar:30} {pos}/{len} in {elapsed}  {wide_msg}";
+        let bar = progress::styled_bar(self.quiet, "builds and trials", template);
+        bar.set_length((jobs.len() + needed.len()) as u64);
         let mut programs = BTreeMap::new();
         let mut unbuilt = None;
         for (built, place) in needed.iter().enumerate() {
@@ -243,17 +244,6 @@ impl Mutants {
             seconds: self.time_limit.as_secs().max(1),
             mebibytes: self.memory_limit,
         }
-    }
-
-    fn bar(&self, steps: usize) -> ProgressBar {
-        let bar = ProgressBar::with_draw_target(Some(steps as u64), ProgressDrawTarget::hidden());
-        if !self.quiet && is_watched() {
-            bar.set_draw_target(ProgressDrawTarget::stderr());
-            let template = "{bar:30} {pos}/{len} in {elapsed}  {wide_msg}";
-            bar.set_style(ProgressStyle::with_template(template).expect("the template is valid"));
-            bar.enable_steady_tick(Duration::from_millis(200));
-        }
-        bar
     }
 }
 

@@ -8,14 +8,14 @@ use crate::options::jobs::Jobs;
 use crate::options::named::library::{self, LibraryOptions};
 use crate::options::overrides::fits_lease;
 use crate::options::run_budget::BudgetOptions;
-use crate::output::{self, Output, note};
+use crate::output::{self, Output, note, progress};
 use crate::stop::{runs_are_made, stop_runs_on_ctrl_c};
 use clap::{Args, value_parser};
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use indicatif::ProgressBar;
 use locklab_formats::exit::Exit;
 use locklab_formats::merge::Shard;
 use locklab_formats::summary::{CorpusRow, GoneRow, Summary};
-use locklab_formats::terminal::{Terminal, is_watched, many};
+use locklab_formats::terminal::{Terminal, many};
 use locklab_formats::visible::visible;
 use locklab_scenarios::artifact::{Artifact, FailureRate, ReplayExpectation};
 use locklab_scenarios::registry::Registry;
@@ -232,17 +232,8 @@ impl Search {
     }
 
     fn bar(&self) -> ProgressBar {
-        let bar = ProgressBar::with_draw_target(
-            self.runs.map(|_| self.share().1),
-            ProgressDrawTarget::hidden(),
-        );
-        if !self.quiet && is_watched() {
-            bar.set_draw_target(ProgressDrawTarget::stderr());
-            let template = "{spinner} {pos} runs in {elapsed}, {per_sec}  {msg}";
-            bar.set_style(ProgressStyle::with_template(template).expect("the template is valid"));
-            bar.enable_steady_tick(Duration::from_millis(200));
-        }
-        bar
+        let template = "{spinner} {pos} runs in {elapsed}, {per_sec}  {msg}";
+        progress::styled_bar(self.quiet, "runs", template)
     }
 
     /// Shrinks and saves each finding. After Ctrl-C, they are saved without further shrinking.

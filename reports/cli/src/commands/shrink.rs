@@ -4,12 +4,11 @@ use crate::error::CliError;
 use crate::options::named;
 use crate::options::named::library::{self, LibraryOptions};
 use crate::options::run_budget::BudgetOptions;
-use crate::output;
+use crate::output::{self, progress};
 use crate::stop::on_ctrl_c;
 use clap::Args;
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use locklab_formats::exit::Exit;
-use locklab_formats::terminal::{is_watched, many};
+use locklab_formats::terminal::many;
 use locklab_scenarios::artifact::{self, Artifact};
 use locklab_scenarios::shrink::{self, ChanceSource, shrink};
 use std::ops::ControlFlow;
@@ -52,12 +51,9 @@ impl Shrink {
         let file = self.folder.join("scenario.toml");
         named::warn_of_lacked_settings((&file, &artifact.scenario), [entry]);
         let max_runs = self.runs.unwrap_or_else(|| library::shrink_runs(entry.name()));
-        let bar = ProgressBar::with_draw_target(Some(max_runs), ProgressDrawTarget::hidden());
-        if !self.quiet && is_watched() {
-            bar.set_draw_target(ProgressDrawTarget::stderr());
-            let template = "{bar:30} {pos} of at most {len} runs  {msg}";
-            bar.set_style(ProgressStyle::with_template(template).expect("the template is valid"));
-        }
+        let template = "{bar:30} {pos} of at most {len} runs  {msg}";
+        let bar = progress::styled_bar(self.quiet, "runs", template);
+        bar.set_length(max_runs);
         let mut on_progress = |progress: shrink::ShrinkProgress| {
             bar.set_position(progress.runs);
             let shrink::FailureSize { faults, clients, .. } = progress.size;

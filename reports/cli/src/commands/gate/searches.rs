@@ -1,7 +1,6 @@
 //! The gate's searches of the user's own locks, which are those of `cargo test`.
 
-use crate::output::note;
-use crate::runs;
+use crate::output::{note, progress};
 use locklab_formats::ReplayCommands;
 use locklab_formats::gate::{Finding, Findings, GateVerdict};
 use locklab_formats::report::Report;
@@ -32,7 +31,7 @@ impl Searches<'_> {
         let locks = locks.filter(|lock| !lock.build(&Scenario::default()).promises().is_empty());
         let searches =
             Vec::from_iter(locks.flat_map(|lock| Scope::all().map(move |it| (lock, it))));
-        let bar = runs::bar(self.quiet || searches.is_empty(), "searches");
+        let bar = progress::bar(self.quiet || searches.is_empty(), "searches");
         bar.set_length(searches.len() as u64);
         let outcomes = searches.par_iter().map(|(lock, scope)| self.search(lock, *scope));
         let outcomes: Vec<_> = outcomes.inspect(|_| bar.inc(1)).collect();

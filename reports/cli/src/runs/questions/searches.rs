@@ -5,7 +5,7 @@
 
 use crate::error::CliError;
 use crate::options::{deployment, named};
-use crate::runs;
+use crate::output::progress;
 use locklab_formats::ReplayCommands;
 use locklab_formats::deployment::describe;
 use locklab_formats::outcomes::{Column, Searches, Violation, Witness};
@@ -86,7 +86,7 @@ impl Plan<'_> {
     fn search(&self, subjects: &[Subject<'_>], stop: &AtomicBool) -> Vec<Evidence> {
         let cells = subjects.iter().flat_map(|it| self.rows.iter().map(move |row| (it, *row)));
         let cells = Vec::from_iter(cells);
-        let bar = runs::bar(self.quiet, "searches");
+        let bar = progress::bar(self.quiet, "searches");
         bar.set_length(cells.iter().map(|(subject, _)| self.blocks(subject).len() as u64).sum());
         let go_on = || !stop.load(Ordering::Relaxed);
         let search_cell = |(subject, row): (&Subject<'_>, Question)| {
