@@ -10,6 +10,7 @@ struct OfKind(Vec<((u64, u64), u64)>);
 impl OfKind {
     /// Returns the index of a subject, or its insertion point. Terms, log indexes and transaction
     /// ids increase, so most lookups are for one of the last few entries.
+    #[inline(always)]
     fn place(&self, subject: (u64, u64)) -> Result<usize, usize> {
         for (place, (known, _)) in self.0.iter().enumerate().rev().take(6) {
             if *known <= subject {
@@ -48,28 +49,34 @@ struct Numbers {
 }
 
 impl Numbers {
-    /// Returns the index of a kind, or its insertion point. Callers usually pass the same static
-    /// string, so pointers are compared before contents.
-    fn place(&self, kind: &str) -> Result<usize, usize> {
-        let same = self.kinds.iter().position(|(known, _)| std::ptr::eq(*known, kind));
-        same.map_or_else(|| self.kinds.binary_search_by(|(known, _)| (*known).cmp(kind)), Ok)
+    /// Returns the index of a kind. Callers pass a literal, so once this is inlined, each comparison
+    /// takes a few instructions.
+    #[inline(always)]
+    fn place(&self, kind: &str) -> Option<usize> {
+        self.kinds.iter().position(|(known, _)| *known == kind)
     }
 
+    #[inline(always)]
     fn of(&self, kind: &str) -> Option<&OfKind> {
-        self.place(kind).ok().map(|place| &self.kinds[place].1)
+        self.place(kind).map(|place| &self.kinds[place].1)
     }
 
+    #[inline(always)]
     fn of_mut(&mut self, kind: &'static str) -> &mut OfKind {
-        let place = self.place(kind).unwrap_or_else(|place| {
-            self.kinds.insert(place, (kind, OfKind::default()));
-            place
-        });
+        let place = self.place(kind).unwrap_or_else(|| self.add(kind));
         &mut self.kinds[place].1
+    }
+
+    #[cold]
+    fn add(&mut self, kind: &'static str) -> usize {
+        let place = self.kinds.partition_point(|(known, _)| *known < kind);
+        self.kinds.insert(place, (kind, OfKind::default()));
+        place
     }
 
     /// Applies `change` to the values of a kind, and removes the kind if none remain.
     fn reduce(&mut self, kind: &str, change: impl FnOnce(&mut OfKind)) {
-        if let Ok(place) = self.place(kind) {
+        if let Some(place) = self.place(kind) {
             change(&mut self.kinds[place].1);
             if self.kinds[place].1.0.is_empty() {
                 self.kinds.remove(place);
@@ -88,6 +95,7 @@ pub struct Facts {
 impl Facts {
     /// Records a fact. If a different value was recorded for the same key, keeps and returns that
     /// value, which indicates a contradiction.
+    #[inline(always)]
     pub fn state(&mut self, (kind, first, second): FactKey, value: u64) -> Option<u64> {
         let of_kind = self.facts.of_mut(kind);
         let known = *of_kind.or_insert((first, second), value);
@@ -95,12 +103,14 @@ impl Facts {
     }
 
     /// Returns the value recorded for a key.
+    #[inline(always)]
     pub fn get(&self, (kind, first, second): FactKey) -> Option<u64> {
         let facts = self.facts.of(kind)?;
         facts.place((first, second)).ok().map(|place| facts.0[place].1)
     }
 
     /// Returns the facts of a kind about `first`, in the order of the second number.
+    #[inline(always)]
     pub fn about(&self, kind: &'static str, first: u64) -> impl Iterator<Item = (u64, u64)> + '_ {
         let of_kind = self.facts.of(kind).into_iter();
         let from = of_kind.flat_map(move |facts| &facts.0[facts.below(first)..]);
@@ -121,6 +131,7 @@ impl Facts {
 
     /// Returns a mutable cursor, initially 0. A check can use it to examine only what is new since
     /// the previous step.
+    #[inline(always)]
     pub fn mark(&mut self, (kind, first, second): FactKey) -> &mut u64 {
         self.marks.of_mut(kind).or_insert((first, second), 0)
     }

@@ -170,7 +170,10 @@ impl Protocol for TwoPhase {
     fn owners(&self, servers: Servers<'_, Self>, lock: LockId) -> Vec<Owner> {
         let participants = servers.live().filter_map(|(_, server)| server.as_participant());
         let owners = participants.filter_map(|participant| participant.ledger().owner(lock));
-        owners.collect::<BTreeSet<_>>().into_iter().collect()
+        let mut owners = Vec::from_iter(owners);
+        owners.sort_unstable();
+        owners.dedup();
+        owners
     }
 
     fn promises(&self) -> Vec<Promise> {

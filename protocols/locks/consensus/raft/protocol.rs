@@ -66,11 +66,16 @@ impl Protocol for Raft {
         let level = servers.live().filter(|(_, server)| server.last_applied() == applied);
         let mut owners: Vec<Owner> = Vec::new();
         for (_, server) in level {
-            owners.extend(server.table().owner(lock));
-            owners.extend(server.table().readers(lock).map(|(owner, _)| owner));
+            let mut add = |owner| {
+                if let Err(place) = owners.binary_search(&owner) {
+                    owners.insert(place, owner);
+                }
+            };
+            server.table().owner(lock).into_iter().for_each(&mut add);
+            if server.table().has_readers() {
+                server.table().readers(lock).for_each(|(owner, _)| add(owner));
+            }
         }
-        owners.sort_unstable();
-        owners.dedup();
         owners
     }
 

@@ -1,7 +1,7 @@
 //! The coordinator's record of requests, which makes duplicates harmless.
 
 use crate::two_phase::message::{AttemptId, Tokens, TwoPhaseRequest};
-use locklab_contract::id::ClientId;
+use locklab_contract::id::{ClientId, Incarnation, Owner};
 use std::collections::BTreeMap;
 
 /// The number of requests before the newest of a client that are remembered; older ones count as
@@ -52,11 +52,13 @@ impl Requests {
     pub fn insert(&mut self, request: TwoPhaseRequest, stage: CommitStage) {
         let newest = self.newest.entry(request.owner.client).or_insert(request);
         *newest = request.max(*newest);
+        let newest = *newest;
         self.stages.insert(request, stage);
-        let client = request.owner.client;
-        let old: Vec<TwoPhaseRequest> = self.stages.keys().copied().collect();
-        let old = old.into_iter().filter(|one| one.owner.client == client && self.is_old(*one));
-        for request in old.collect::<Vec<_>>() {
+        // A client's requests are adjacent, and the old ones come first.
+        let owner = Owner { incarnation: Incarnation(0), ..request.owner };
+        let of_client = self.stages.range(TwoPhaseRequest { owner, number: 0 }..=newest);
+        let old = of_client.map(|(request, _)| *request).take_while(|it| self.is_old(*it));
+        for request in Vec::from_iter(old) {
             if !matches!(self.stages.get(&request), Some(CommitStage::Voting(_))) {
                 self.stages.remove(&request);
             }
@@ -67,7 +69,6 @@ impl Requests {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use locklab_contract::id::{Incarnation, Owner};
 
     fn request(life: u32, number: u32) -> TwoPhaseRequest {
         let owner = Owner { client: ClientId(1), incarnation: Incarnation(life) };

@@ -66,6 +66,11 @@ impl Readers {
 }
 
 impl LockTable {
+    /// Returns true if any lock is held in read mode.
+    pub(in crate::raft) fn has_readers(&self) -> bool {
+        self.readers.len() > 0
+    }
+
     /// Returns those who have a lock to read, with their holds.
     pub fn readers(&self, lock: LockId) -> impl Iterator<Item = (Owner, Hold)> {
         let owner = |hold: &Hold| Some((self.sessions.get(&hold.session)?.owner, *hold));
