@@ -20,6 +20,12 @@ pub enum Value {
     Name(&'static str),
 }
 
+impl Value {
+    fn truth(self) -> Option<bool> {
+        if let Self::Bool(truth) = self { Some(truth) } else { None }
+    }
+}
+
 impl From<bool> for Value {
     fn from(truth: bool) -> Self {
         Self::Bool(truth)
@@ -106,7 +112,7 @@ impl Formulas {
 
     fn first_false(&self, mut evaluator: Evaluator<'_>) -> Option<&'static str> {
         let mut rules = self.rules.iter();
-        rules.find(|(_, rule)| evaluator.value(rule) == Value::Bool(false)).map(|(name, _)| *name)
+        rules.find(|(_, rule)| evaluator.truth(rule) == Some(false)).map(|(name, _)| *name)
     }
 
     /// Applies a defined function; `None` if there is no such definition.
@@ -147,51 +153,82 @@ impl<'a> Evaluator<'a> {
         }
     }
 
+    /// Evaluates a formula; `None` if it is unknown.
+    #[inline(always)]
+    fn truth(&mut self, term: &Term) -> Option<bool> {
+        match term {
+            Term::Defined(place, _) if let Some(value) = self.constants[*place] => value.truth(),
+            _ => self.decide(term),
+        }
+    }
+
     fn compute(&mut self, term: &Term) -> Value {
         match term {
             Term::Literal(_) | Term::Variable(_) => self.value(term),
             Term::Declared(name, arguments) => self.declared(name, arguments),
             Term::Defined(place, arguments) => self.defined(*place, arguments),
-            Term::Not(term) => match self.value(term) {
-                Value::Bool(truth) => Value::Bool(!truth),
-                _ => Value::Unknown,
+            Term::IfThenElse(terms) => match self.truth(&terms[0]) {
+                Some(truth) => self.value(&terms[if truth { 1 } else { 2 }]),
+                None => Value::Unknown,
             },
-            Term::And(terms) => unless(false, terms.iter().map(|term| self.value(term))),
-            Term::Or(terms) => unless(true, terms.iter().map(|term| self.value(term))),
-            Term::IfThenElse(terms) => match self.value(&terms[0]) {
-                Value::Bool(truth) => self.value(&terms[if truth { 1 } else { 2 }]),
-                _ => Value::Unknown,
-            },
-            Term::Chain(relation, terms) => {
-                let mut left = self.value(&terms[0]);
-                let links = terms[1..].iter().map(|term| {
-                    let right = self.value(term);
-                    let left = std::mem::replace(&mut left, right);
-                    let is_known = left != Value::Unknown && right != Value::Unknown;
-                    is_known.then(|| relation(left, right)).into()
-                });
-                unless(false, links)
-            }
-            Term::ForAll(sort, body) => {
-                let instances = self.abstraction.members(sort).into_iter().map(|member| {
-                    self.stack.push(Value::Number(member));
-                    let value = self.value(body);
-                    self.stack.pop();
-                    value
-                });
-                unless(false, instances)
-            }
             Term::Case(case, term) => {
                 let value = self.value(term);
-                // Loading before storing avoids contention between threads on flags that are
-                // already set.
-                if !matches!(value, Value::Bool(false) | Value::Unknown)
-                    && let Some(flag) = self.exercised.get(*case).filter(|it| !it.load(Relaxed))
-                {
-                    flag.store(true, Relaxed);
+                if !matches!(value, Value::Bool(false) | Value::Unknown) {
+                    self.exercise(*case);
                 }
                 value
             }
+            Term::Not(_) | Term::And(_) | Term::Or(_) | Term::Chain(..) | Term::ForAll(..) => {
+                self.decide(term).into()
+            }
+        }
+    }
+
+    fn decide(&mut self, term: &Term) -> Option<bool> {
+        match term {
+            Term::Not(term) => self.truth(term).map(|truth| !truth),
+            Term::And(terms) => unless(false, terms.iter().map(|term| self.truth(term))),
+            Term::Or(terms) => unless(true, terms.iter().map(|term| self.truth(term))),
+            Term::Chain(relation, terms) => self.chain(*relation, terms),
+            Term::ForAll(sort, body) => self.for_all(sort, body),
+            Term::Case(case, term) => {
+                let truth = self.truth(term);
+                if truth == Some(true) {
+                    self.exercise(*case);
+                }
+                truth
+            }
+            _ => self.compute(term).truth(),
+        }
+    }
+
+    #[inline(never)]
+    fn chain(&mut self, relation: fn(Value, Value) -> bool, terms: &[Term]) -> Option<bool> {
+        let mut left = self.value(&terms[0]);
+        let links = terms[1..].iter().map(|term| {
+            let right = self.value(term);
+            let left = std::mem::replace(&mut left, right);
+            let is_known = !matches!((left, right), (Value::Unknown, _) | (_, Value::Unknown));
+            is_known.then(|| relation(left, right))
+        });
+        unless(false, links)
+    }
+
+    #[inline(never)]
+    fn for_all(&mut self, sort: &str, body: &Term) -> Option<bool> {
+        let instances = self.abstraction.members(sort).into_iter().map(|member| {
+            self.stack.push(Value::Number(member));
+            let truth = self.truth(body);
+            self.stack.pop();
+            truth
+        });
+        unless(false, instances)
+    }
+
+    fn exercise(&self, case: usize) {
+        // Loading before storing avoids contention between threads on flags that are already set.
+        if let Some(flag) = self.exercised.get(case).filter(|flag| !flag.load(Relaxed)) {
+            flag.store(true, Relaxed);
         }
     }
 
@@ -222,13 +259,13 @@ impl<'a> Evaluator<'a> {
 /// Evaluates a three-valued `or` (if `decisive` is true) or `and` (if it is false). Returns
 /// `decisive` if any value equals it, otherwise unknown if any value is unknown, and otherwise its
 /// opposite.
-fn unless(decisive: bool, values: impl Iterator<Item = Value>) -> Value {
-    let mut result = Value::Bool(!decisive);
-    for value in values {
-        match value {
-            Value::Bool(truth) if truth == decisive => return value,
-            Value::Bool(_) => {}
-            _ => result = Value::Unknown,
+fn unless(decisive: bool, truths: impl Iterator<Item = Option<bool>>) -> Option<bool> {
+    let mut result = Some(!decisive);
+    for truth in truths {
+        match truth {
+            Some(truth) if truth == decisive => return Some(decisive),
+            Some(_) => {}
+            None => result = None,
         }
     }
     result
