@@ -22,9 +22,10 @@ class Manager(Adapter):
     async def acquire(self, lock: str, wait: float) -> None:
         self.manager.retry_count = max(1, round(wait / 0.2))
         deadline = time.monotonic() + wait
-        while lock not in self.locks:
+        while True:
             try:
                 self.locks[lock] = await self.manager.lock(lock, lock_timeout=self.lease)
+                return
             except LockError as error:
                 if time.monotonic() > deadline:
                     raise Refused(definite=False, why=str(error)) from error
