@@ -1,10 +1,12 @@
 """portalocker's RedisLock, which is a subscription to a channel."""
 
+import inspect
 import signal
 from importlib.metadata import version
+from typing import Any
 
 import redis
-from locklab_adapter import Adapter, Settings, current_call, run
+from locklab_adapter import Adapter, Settings, current_call, lost, run
 from portalocker import AlreadyLocked, LockFlags, RedisLock
 
 
@@ -13,6 +15,7 @@ class Portalocker(Adapter):
     # A waiter disconnects a holder that does not answer within `unavailable_timeout`.
     leases = renews = True
     modes = int(version.split(".")[0]) >= 4
+    notifies = "on_lost" in inspect.signature(RedisLock).parameters
 
     def init(self, settings: Settings) -> None:
         self.redis = redis.Redis(
@@ -25,8 +28,10 @@ class Portalocker(Adapter):
         signal.signal(signal.SIGINT, lambda *_: None)
 
     def acquire(self, lock: str, wait: float) -> bool:
-        flags = {"flags": LockFlags.SHARED} if current_call().mode == "read" else {}
-        mine = RedisLock(lock, self.redis, timeout=wait, unavailable_timeout=self.lease, **flags)
+        more: dict[str, Any] = {"flags": LockFlags.SHARED} if current_call().mode == "read" else {}
+        if self.notifies:
+            more["on_lost"] = lambda _: lost(lock)
+        mine = RedisLock(lock, self.redis, timeout=wait, unavailable_timeout=self.lease, **more)
         try:
             mine.__enter__() if self.uses_with else mine.acquire()
         except AlreadyLocked:
