@@ -50,7 +50,10 @@ impl Assessment {
                 Self::Blind(format!("no run reached the goal {}", names.join(" or ")))
             }
             // `not-exercised` also declares that this lock is known to miss the scenario's goals.
-            (Judgement::Held, Some(ExpectedVerdict::NotExercised)) if !missed.is_empty() => {
+            // For a promise, it waives the demand for a test, which a rare seed may meet anyway.
+            (Judgement::Held, Some(ExpectedVerdict::NotExercised))
+                if cell.promised || !missed.is_empty() =>
+            {
                 Self::AsExpected
             }
             (found, Some(wanted)) if ExpectedVerdict::from(*found) == *wanted => Self::AsExpected,

@@ -125,7 +125,7 @@ fn each_pair_of_verdict_and_expectation_gets_the_right_assessment() {
         (
             Some(ExpectedVerdict::NotExercised),
             true,
-            ["regression", "regression", "undecided", "as-expected"],
+            ["as-expected", "regression", "undecided", "as-expected"],
         ),
         (Some(ExpectedVerdict::Held), true, ["as-expected", "regression", "undecided", "blind"]),
         (Some(ExpectedVerdict::Broken), false, ["blind", "as-expected", "undecided", "blind"]),
