@@ -3,6 +3,7 @@
 use super::check;
 use crate::error::CliError;
 use crate::output::note;
+use crate::stop::end_on_ctrl_c;
 use clap::{Args, value_parser};
 use locklab_formats::exit::Exit;
 use locklab_formats::{explorer, html};
@@ -29,6 +30,7 @@ pub(crate) struct Explore {
 
 impl Explore {
     pub(super) fn run(&self) -> Result<Exit, CliError> {
+        end_on_ctrl_c()?;
         let subjects = check::chosen(std::slice::from_ref(&self.protocol), self.size.size()?)?;
         let wanted = usize::from(self.configuration);
         let Some(subject) = subjects.get(wanted - 1) else {
