@@ -120,6 +120,7 @@ fn a_service_that_is_left_out_becomes_a_worker_when_uncommented() {
 
 #[test]
 fn every_command_of_a_step_gets_its_variables_and_the_next_step_does_not() {
+    locklab_conformance::need_programs!("sh");
     let dockerfile = "FROM ruby\nWORKDIR /a\nCOPY . .\nRUN MODE=own bundle install\nRUN bundle install --quiet\nCMD a";
     let result = import("a: {build: .}", &[("Dockerfile", dockerfile), ("Gemfile", "")]);
     let file = app(&result);
