@@ -16,18 +16,35 @@ use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 /// The number of separately locked shards in a table, to reduce contention.
 const SHARDS: usize = 32;
 
-/// The capacity of the first chunk. Each later chunk doubles it.
-const FIRST_CHUNK: usize = 64;
+/// The capacity of the first chunks.
+const FIRST_CHUNK: usize = 16;
+
+/// The number of chunks of each capacity, which then doubles. The last chunk is initialised as a
+/// whole, so more chunks waste less memory.
+const CHUNKS_OF_A_SIZE: usize = 8;
 
 /// The number of chunks needed to cover the range of IDs.
-const CHUNKS: usize = 26;
+const CHUNKS: usize = 26 * CHUNKS_OF_A_SIZE;
 
 /// Stores each distinct value once, and identifies it by a number.
 #[derive(Debug)]
 pub(crate) struct Interner<T> {
     chunks: [OnceLock<Box<[OnceLock<T>]>>; CHUNKS],
     length: AtomicU32,
-    index: [Mutex<HashTable<u32>>; SHARDS],
+    index: [Mutex<HashTable<IndexEntry>>; SHARDS],
+}
+
+/// The number of a value, with enough of its hash that a table can grow without hashing the values
+/// again.
+#[derive(Debug)]
+struct IndexEntry {
+    number: u32,
+    short_hash: u32,
+}
+
+/// Repeats a short hash, because a table uses both the highest and the lowest bits.
+fn widen(short_hash: u32) -> u64 {
+    u64::from(short_hash) << 32 | u64::from(short_hash)
 }
 
 impl<T> Default for Interner<T> {
@@ -42,9 +59,16 @@ impl<T> Default for Interner<T> {
 
 /// Returns the index of the chunk that holds a number, and its offset in that chunk.
 fn place(number: u32) -> (usize, usize) {
-    let position = number as usize + FIRST_CHUNK;
-    let chunk = position.ilog2() - FIRST_CHUNK.ilog2();
-    (chunk as usize, position - (FIRST_CHUNK << chunk))
+    let position = number as usize + FIRST_CHUNK * CHUNKS_OF_A_SIZE;
+    let capacity_bits = position.ilog2() - CHUNKS_OF_A_SIZE.ilog2();
+    let doublings = (capacity_bits - FIRST_CHUNK.ilog2()) as usize;
+    let among_equals = (position >> capacity_bits) - CHUNKS_OF_A_SIZE;
+    (doublings * CHUNKS_OF_A_SIZE + among_equals, position % (1 << capacity_bits))
+}
+
+/// Creates the empty slots of the chunk with this index.
+fn new_chunk<T: Default>(chunk: usize) -> Box<[T]> {
+    std::iter::repeat_with(T::default).take(FIRST_CHUNK << (chunk / CHUNKS_OF_A_SIZE)).collect()
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -71,16 +95,18 @@ impl<T: Hash + Eq> Interner<T> {
     pub(crate) fn intern(&self, value: T) -> u32 {
         let hash = StableHasher::hash_of(&value);
         let mut index = lock(&self.index[shard(hash)]);
-        if let Some(number) = index.find(hash, |number| *self.get(*number) == value) {
-            return *number;
+        let short_hash = hash as u32;
+        let is_equal =
+            |entry: &IndexEntry| entry.short_hash == short_hash && *self.get(entry.number) == value;
+        if let Some(entry) = index.find(widen(short_hash), is_equal) {
+            return entry.number;
         }
         let number = self.length.fetch_add(1, Ordering::Relaxed);
         let (chunk, place) = place(number);
-        let chunk = self.chunks[chunk].get_or_init(|| {
-            std::iter::repeat_with(OnceLock::new).take(FIRST_CHUNK << chunk).collect()
-        });
+        let chunk = self.chunks[chunk].get_or_init(|| new_chunk(chunk));
         assert!(chunk[place].set(value).is_ok(), "a number is given once");
-        index.insert_unique(hash, number, |number| StableHasher::hash_of(self.get(*number)));
+        let entry = IndexEntry { number, short_hash };
+        index.insert_unique(widen(short_hash), entry, |entry| widen(entry.short_hash));
         number
     }
 
@@ -117,9 +143,7 @@ impl NumberMap {
     /// Maps `number` to `given`. Returns false if it is already mapped to a different value.
     pub(crate) fn set(&self, number: u32, given: u32) -> bool {
         let (chunk, place) = place(number);
-        let chunk = self.chunks[chunk].get_or_init(|| {
-            std::iter::repeat_with(AtomicU32::default).take(FIRST_CHUNK << chunk).collect()
-        });
+        let chunk = self.chunks[chunk].get_or_init(|| new_chunk(chunk));
         let (release, acquire) = (Ordering::Release, Ordering::Acquire);
         match chunk[place].compare_exchange(0, given + 1, release, acquire) {
             Ok(_) => true,
@@ -177,6 +201,16 @@ mod tests {
         assert_eq!(interner.len(), 1000);
         assert!((0..1000).all(|value| *interner.get(numbers[value]) == value as u64));
         assert!(interner.values().copied().eq(0..1000));
+    }
+
+    #[test]
+    fn numbers_fill_the_chunks_in_order() {
+        let slots = (0..40)
+            .flat_map(|chunk| (0..new_chunk::<u8>(chunk).len()).map(move |offset| (chunk, offset)));
+        for (number, slot) in (0..).zip(slots) {
+            assert_eq!(place(number), slot);
+        }
+        assert!(place(u32::MAX).0 < CHUNKS);
     }
 
     #[test]

@@ -6,11 +6,13 @@
 //! nodes use dynamic dispatch. Values are [encoded](Value::encode) for transmission or storage, and
 //! decoded by the protocol ([`Erased::message`], [`Erased::timer`], [`Erased::disk`]).
 
+mod disk;
 mod node;
 mod value;
 
+pub use disk::{ErasedChange, ErasedDisk};
 pub use node::ErasedNode;
-pub use value::{EncodedValue, ErasedChange, ErasedDisk, Value};
+pub use value::{EncodedValue, Value};
 
 use super::facts::Facts;
 use super::fencing::Fencing;

@@ -1,6 +1,7 @@
 //! Type-erased nodes.
 
-use super::value::{ErasedChange, ErasedDisk, Value};
+use super::disk::{ErasedChange, ErasedDisk};
+use super::value::Value;
 use crate::contract::Command;
 use crate::contract::effects::{EffectList, Effects};
 use crate::contract::node::{Disk, Input, InputOf, Node, OperatorAct};
@@ -14,8 +15,11 @@ use std::sync::Arc;
 
 /// A server or a client of some protocol. It compares, hashes, prints and steps as the typed node
 /// does.
+#[derive(Clone)]
 pub struct ErasedNode {
-    node: Box<dyn AnyNode>,
+    /// Clones share it until one takes a step. The model checker clones a node far more often than
+    /// it steps one.
+    node: Arc<dyn AnyNode>,
     pub(super) rules: RuleCheck,
     /// What an operator does to this client whenever it releases a lock.
     pub(super) operator: Option<OperatorAct>,
@@ -41,11 +45,23 @@ impl RuleCheck {
 
 type ErasedEffects = EffectList<Value, Value, ErasedChange>;
 
+/// What is needed to check a step against the rules.
+struct StepCheck<'a> {
+    before: Arc<dyn AnyNode>,
+    coverage: &'a Coverage,
+}
+
 trait AnyNode: Any + Debug + Send + Sync {
-    fn copy(&self) -> Box<dyn AnyNode>;
+    fn copy(&self) -> Arc<dyn AnyNode>;
     fn equals(&self, other: &dyn AnyNode) -> bool;
     fn hash_into(&self, hasher: &mut dyn Hasher);
-    fn step(&mut self, input: Input<Value, Value>, fx: &mut ErasedEffects, rules: &mut RuleCheck);
+    /// Takes a step. With `check`, returns the first rule that it breaks.
+    fn step(
+        &mut self,
+        input: Input<Value, Value>,
+        fx: &mut ErasedEffects,
+        check: Option<StepCheck<'_>>,
+    ) -> Option<&'static str>;
     fn ask_owner(&mut self, lock: LockId, fx: &mut ErasedEffects);
     fn closed_connections(&self) -> Vec<(NodeId, Value)>;
     fn uses_disk(&self) -> bool;
@@ -60,8 +76,8 @@ where
             Disk: Disk<Change: Serializable> + Serializable,
         >,
 {
-    fn copy(&self) -> Box<dyn AnyNode> {
-        Box::new(self.clone())
+    fn copy(&self) -> Arc<dyn AnyNode> {
+        Arc::new(self.clone())
     }
 
     fn equals(&self, other: &dyn AnyNode) -> bool {
@@ -73,7 +89,12 @@ where
         self.hash(&mut hasher);
     }
 
-    fn step(&mut self, input: Input<Value, Value>, fx: &mut ErasedEffects, rules: &mut RuleCheck) {
+    fn step(
+        &mut self,
+        input: Input<Value, Value>,
+        fx: &mut ErasedEffects,
+        check: Option<StepCheck<'_>>,
+    ) -> Option<&'static str> {
         let input: InputOf<N> = match input {
             Input::Started(incarnation) => Input::Started(incarnation),
             Input::Message { from, body } => Input::Message { from, body: body.typed() },
@@ -83,15 +104,14 @@ where
             Input::Drawn(drawn) => Input::Drawn(drawn),
         };
         let mut typed = Effects::<N>::default();
-        let recorded = rules.coverage().map(|_| (self.clone(), input.clone()));
+        let recorded = check.map(|check| (check, input.clone()));
         Node::step(self, input, &mut typed);
-        if let Some((before, input)) = recorded {
-            let step = Step::new(&before, &input, self, &typed);
-            if let Some(rule) = N::broken_rule(&Step { coverage: rules.coverage(), ..step }) {
-                *rules = RuleCheck::Broken(rule);
-            }
-        }
+        let broken = recorded.and_then(|(check, input)| {
+            let step = Step::new(downcast(&*check.before), &input, self, &typed);
+            N::broken_rule(&Step { coverage: Some(check.coverage), ..step })
+        });
         erase::<N>(typed, fx);
+        broken
     }
 
     fn ask_owner(&mut self, lock: LockId, fx: &mut ErasedEffects) {
@@ -113,6 +133,19 @@ where
         let done = Node::operated(self, act).into_iter();
         done.map(|(to, body)| (to, Value::new(body))).collect()
     }
+}
+
+fn downcast<N: Node>(node: &dyn AnyNode) -> &N {
+    let any: &dyn Any = node;
+    any.downcast_ref().unwrap_or_else(|| panic!("{node:?} is not a {}", type_name::<N>()))
+}
+
+/// Returns the node for changing it, after copying it if it is shared.
+fn unshare(node: &mut Arc<dyn AnyNode>) -> &mut dyn AnyNode {
+    if Arc::strong_count(node) > 1 {
+        *node = node.copy();
+    }
+    Arc::get_mut(node).expect("the node is not shared")
 }
 
 /// Moves the effects to `fx`, erasing their types.
@@ -138,7 +171,7 @@ impl ErasedNode {
                 Disk: Disk<Change: Serializable> + Serializable,
             >,
     {
-        Self { node: Box::new(node), rules: RuleCheck::Off, operator: None }
+        Self { node: Arc::new(node), rules: RuleCheck::Off, operator: None }
     }
 
     /// Returns the typed node.
@@ -147,9 +180,7 @@ impl ErasedNode {
     ///
     /// If it is of another type.
     pub(crate) fn typed<N: Node>(&self) -> &N {
-        let node: &dyn Any = &*self.node;
-        node.downcast_ref()
-            .unwrap_or_else(|| panic!("{:?} is not a {}", self.node, type_name::<N>()))
+        downcast(&*self.node)
     }
 }
 
@@ -164,11 +195,15 @@ impl Node for ErasedNode {
                 fx.send(to, body);
             }
         }
-        self.node.step(input, fx, &mut self.rules);
+        let coverage = self.rules.coverage();
+        let check = coverage.map(|coverage| StepCheck { before: self.node.clone(), coverage });
+        if let Some(rule) = unshare(&mut self.node).step(input, fx, check) {
+            self.rules = RuleCheck::Broken(rule);
+        }
     }
 
     fn ask_owner(&mut self, lock: LockId, fx: &mut Effects<Self>) {
-        self.node.ask_owner(lock, fx);
+        unshare(&mut self.node).ask_owner(lock, fx);
     }
 
     fn closed_connections(&self) -> Vec<(NodeId, Value)> {
@@ -188,15 +223,10 @@ impl Node for ErasedNode {
     }
 }
 
-impl Clone for ErasedNode {
-    fn clone(&self) -> Self {
-        Self { node: self.node.copy(), rules: self.rules.clone(), operator: self.operator }
-    }
-}
-
 impl PartialEq for ErasedNode {
     fn eq(&self, other: &Self) -> bool {
-        self.rules.broken() == other.rules.broken() && self.node.equals(&*other.node)
+        self.rules.broken() == other.rules.broken()
+            && (Arc::ptr_eq(&self.node, &other.node) || self.node.equals(&*other.node))
     }
 }
 
