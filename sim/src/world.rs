@@ -214,7 +214,7 @@ impl World {
             }
             self.happen(next);
         }
-        None
+        runs_are_stopped().then_some(EarlyEnd::Stopped)
     }
 
     /// Returns the reason to end the run now, if there is one.

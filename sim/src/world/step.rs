@@ -6,6 +6,7 @@ use super::{Next, World};
 use crate::outcome::TraceEvent;
 use crate::owners::OwnerTracker;
 use crate::queue::Queue;
+use crate::stop::runs_are_stopped;
 use locklab_core::contract::{Clock, Event, HostEvent, TimerExpiry};
 use locklab_core::id::{Incarnation, NodeId};
 use locklab_core::panics;
@@ -203,6 +204,10 @@ impl World {
             self.finish_step(slot);
             let node = &self.nodes[slot];
             if node.withheld_timers.is_empty() && node.withheld_messages.is_empty() {
+                return;
+            }
+            // After a long pause, the withheld inputs can take seconds.
+            if runs_are_stopped() {
                 return;
             }
             match self.next_withheld(slot) {

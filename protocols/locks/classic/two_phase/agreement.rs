@@ -94,40 +94,44 @@ impl Look<'_> {
         self.aborts_of(me, coordinator)
     }
 
-    /// Records the aborts of a coordinator, and its life, which ends the attempts of earlier ones.
-    /// The attempts of this life that are neither in the log nor being voted on are over, too.
-    /// Those that were not committed are aborted, now and for ever. Only those are looked at that
-    /// began or were not over at the last look: one that hangs must not make each step a long one.
+    /// Records the life of a coordinator, which ends the attempts of earlier lives, and its aborts.
+    /// An attempt of this life is over if it is neither in the log nor being voted on. Unless it was
+    /// committed, it is then aborted for ever.
     fn aborts_of(&mut self, me: ServerId, coordinator: &Coordinator) -> Result<(), String> {
+        let id = u64::from(me.0);
         let life = u64::from(coordinator.life().0);
-        let before = std::mem::replace(self.facts.mark(life_of(me)), life);
-        let unfinished: Vec<u64> =
-            self.facts.about(UNFINISHED, u64::from(me.0)).map(|(number, _)| number).collect();
-        if before != life {
-            unfinished.iter().for_each(|number| {
-                self.facts.forget((UNFINISHED, u64::from(me.0), *number));
-            });
-        }
-        let looked_until = ("looked until", life, u64::from(me.0));
-        let last = u64::from(coordinator.last().number);
-        let from = std::mem::replace(self.facts.mark(looked_until), last) + 1;
-        let unfinished = unfinished.into_iter().filter(|_| before == life);
-        for number in unfinished.chain(from..=last) {
-            let attempt = AttemptId {
-                number: u32::try_from(number).unwrap_or_default(),
-                ..coordinator.last()
-            };
-            let fact = (UNFINISHED, u64::from(me.0), number);
-            if coordinator.is_voting(attempt) || coordinator.log().get(attempt).is_some() {
-                self.facts.state(fact, 1);
-                continue;
+        if std::mem::replace(self.facts.mark(life_of(me)), life) != life {
+            for (number, _) in Vec::from_iter(self.facts.about(UNFINISHED, id)) {
+                self.facts.forget((UNFINISHED, id, number));
             }
-            self.facts.forget(fact);
+        }
+        let last = u64::from(coordinator.last().number);
+        let known = std::mem::replace(self.facts.mark(("looked until", life, id)), last);
+        for number in known + 1..=last {
+            self.facts.state((UNFINISHED, id, number), 1);
+        }
+        for attempt in self.newly_finished(id, coordinator) {
+            self.facts.forget((UNFINISHED, id, u64::from(attempt.number)));
             if self.decision(attempt) != Some(COMMITTED) {
                 self.decided(attempt, ABORTED, me)?;
             }
         }
         Ok(())
+    }
+
+    /// Returns the attempts that are recorded as unfinished, but are over. Thousands can be open
+    /// after a long pause, so the two sorted lists are compared in one pass.
+    fn newly_finished(&self, id: u64, coordinator: &Coordinator) -> Vec<AttemptId> {
+        let mut voting = coordinator.voting().peekable();
+        let mut is_voting = |attempt: AttemptId| {
+            while voting.next_if(|open| *open < attempt).is_some() {}
+            voting.next_if_eq(&attempt).is_some()
+        };
+        let unfinished = self.facts.about(UNFINISHED, id).map(|(number, _)| AttemptId {
+            number: u32::try_from(number).unwrap_or_default(),
+            ..coordinator.last()
+        });
+        unfinished.filter(|it| !is_voting(*it) && coordinator.log().get(*it).is_none()).collect()
     }
 
     /// Checks that all participants voted for a commit: each guard that is up has it in its ledger.
