@@ -88,6 +88,36 @@ fn a_blind_monitor_is_noticed() {
     }
 }
 
+/// The assessment accepts a kept promise even if it was expected to be `not-exercised`. This test
+/// therefore checks that no run counts as exercised where its fault or goal does not apply.
+#[test]
+fn a_fault_that_does_not_apply_exercises_no_promise() {
+    let registry = Registry::shelf();
+    let mut checked = 0;
+    for scenario in catalogue::all() {
+        let locks =
+            registry.names().into_iter().filter_map(|it| registry.build(it, &scenario).ok());
+        for lock in locks.filter(|lock| scenario.is_for(lock.as_ref())) {
+            let mut expectations = Expectations::of(lock.as_ref(), &scenario);
+            expectations.guarantees.retain(|guarantee, expectation| {
+                std::mem::take(&mut expectation.promised)
+                    && expectation.expected == Some(ExpectedVerdict::NotExercised)
+                    && demand(*guarantee, lock.as_ref(), &scenario) == Demand::NotFelt
+            });
+            if expectations.guarantees.is_empty() {
+                continue;
+            }
+            let totals = Totals::of(lock.run(&scenario, 1, Recording::Nothing));
+            for cell in judge(&expectations, &totals) {
+                let place = format!("{} of {} in {}", cell.guarantee, lock.name(), scenario.name);
+                assert_eq!(cell.assessment, Assessment::AsExpected, "{place}");
+            }
+            checked += 1;
+        }
+    }
+    assert!(checked > 0, "some scenarios have a fault that does not apply to a lock");
+}
+
 #[test]
 fn a_promise_that_a_scenario_cannot_try_is_not_asked_for() {
     let demanded = |name: &str, text: &str, guarantee| {
