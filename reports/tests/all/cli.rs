@@ -160,6 +160,22 @@ fn every_list_is_there_as_text_and_as_json() {
     }
 }
 
+/// The commands that `compare` prints have all its options, also those for other locks and scenarios.
+#[test]
+fn a_replay_only_warns_of_an_option_without_effect() {
+    for (lock, option) in [("ticket", "--lease"), ("ttl", "--pause")] {
+        let arguments = ["run", "calm", "--protocol", lock, option, "3s"];
+        assert_eq!(locklab(&arguments).status.code(), Some(2));
+        let replay = locklab(&[&arguments[..], &["--seed", "1"]].concat());
+        assert_eq!(replay.status.code(), Some(0), "{}", stderr(&replay));
+        assert!(
+            stderr(&replay).starts_with(&format!("warning: `{option}`")),
+            "{}",
+            stderr(&replay)
+        );
+    }
+}
+
 #[test]
 fn bad_input_gets_one_clear_message() {
     let folder = tempfile::tempdir().expect("a folder");

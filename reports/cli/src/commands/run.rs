@@ -8,7 +8,7 @@ use crate::options::deployment::{self, DeploymentOptions};
 use crate::options::jobs::Jobs;
 use crate::options::named;
 use crate::options::named::library::LibraryOptions;
-use crate::options::overrides::OwnNumberOptions;
+use crate::options::overrides::{OwnNumberOptions, fits_locks};
 use crate::options::require::Require;
 use crate::options::run_budget::BudgetOptions;
 use crate::output::{self, Output, heading, note};
@@ -52,9 +52,9 @@ pub(crate) struct Run {
     protocol: Option<String>,
     #[command(flatten)]
     library: LibraryOptions,
-    /// Random seed
-    #[arg(long, value_name = "K", default_value_t = 1, conflicts_with = "seeds")]
-    seed: u64,
+    /// Random seed [default: 1]
+    #[arg(long, value_name = "K", conflicts_with = "seeds")]
+    seed: Option<u64>,
     /// Run seeds 1 to N and show the first run with a violation, preferring unexpected violations
     /// to expected ones
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000_000))]
@@ -162,13 +162,22 @@ impl Run {
         }
         let registry = self.library.select_one(named)?;
         let registry = registry.with_budget(self.budget).within(self.run_budget.budget());
-        let registry = self.deployment.deploy(registry, self.numbers.numbers(), self.usage())?;
+        let numbers = self.numbers.numbers();
+        // A replay has the options of the comparison that printed it, which need not affect each run.
+        let is_replay = self.seed.is_some();
+        if !is_replay {
+            fits_locks(&numbers, &registry)?;
+        }
+        let registry = self.deployment.deploy_with_any_lease(registry, numbers, self.usage())?;
         let Some((scenario, seed)) = self.select_run(&registry, terminal)? else {
             return Ok(Exit::Fine);
         };
         let scenario = named::scenario(&scenario, &registry, &mut calls)?;
         let scenario = self.require.for_scenarios()?.apply(scenario);
-        let scenario = deployment::put_into(vec![scenario], &registry, &mut calls)?.remove(0);
+        let scenario = match is_replay {
+            true => deployment::put_into_replay(scenario, &registry, &mut calls)?,
+            false => deployment::put_into(vec![scenario], &registry, &mut calls)?.remove(0),
+        };
         self.run_budget.add_to(&mut calls);
         let name = named.unwrap_or(registry.entries()[0].name());
         let lock = registry.entries()[0].build(&scenario);
@@ -193,12 +202,17 @@ impl Run {
         Ok(exit)
     }
 
+    /// Returns true if the options select anything but the default seed.
+    fn has_own_seeds(&self) -> bool {
+        self.seed.is_some_and(|seed| seed != 1) || self.seeds.is_some()
+    }
+
     /// An argument that was given, and that a scripted scenario cannot honour.
     #[cfg(unix)]
     fn unscripted_option(&self) -> Option<&'static str> {
         let given = [
             (self.lock.is_some() || self.protocol.is_some(), "a built-in lock"),
-            (self.seed != 1 || self.seeds.is_some(), "`--seed` or `--seeds`"),
+            (self.has_own_seeds(), "`--seed` or `--seeds`"),
             (self.trace.is_some() || self.json.is_some() || self.html.is_some(), "an output file"),
             (
                 self.everything || self.from.or(self.to).is_some(),

@@ -2,7 +2,7 @@
 
 mod scenarios;
 
-pub(crate) use scenarios::{apply, put_into, put_into_built_in};
+pub(crate) use scenarios::{apply, put_into, put_into_built_in, put_into_replay};
 
 use crate::error::CliError;
 use crate::options::named::{self, library};
@@ -48,6 +48,17 @@ impl DeploymentOptions {
         numbers: OwnNumbers,
         usage: Usage,
     ) -> Result<Registry, CliError> {
+        fits_locks(&numbers, &registry)?;
+        self.deploy_with_any_lease(registry, numbers, usage)
+    }
+
+    /// Like [`deploy`](Self::deploy), but accepts a lease for locks that have none.
+    pub(crate) fn deploy_with_any_lease(
+        &self,
+        registry: Registry,
+        numbers: OwnNumbers,
+        usage: Usage,
+    ) -> Result<Registry, CliError> {
         if self.is_given() && usage == Usage::Limits && library::any_in(&registry) {
             return Err(CliError::asked(
                 "the limits of a real library cannot use `--system` or regions\n  \
@@ -55,7 +66,6 @@ impl DeploymentOptions {
             ));
         }
         let file = self.system.as_deref().map(|path| read(path, &registry, usage)).transpose()?;
-        fits_locks(&numbers, &registry)?;
         let placement =
             Placement { servers: self.servers_in.clone(), clients: self.clients_in.clone() };
         let deployment = Deployment::new(file, numbers, placement).map_err(CliError::Asked)?;

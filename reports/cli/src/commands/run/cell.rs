@@ -37,9 +37,9 @@ impl Run {
         let Some((question, objective)) =
             Question::named(row).filter(|_| !Path::new(row).is_file())
         else {
-            return Ok(Some((row.clone(), self.seed)));
+            return Ok(Some((row.clone(), self.seed.unwrap_or(1))));
         };
-        if self.seed != 1 || self.seeds.is_some() {
+        if self.has_own_seeds() {
             return Err(CliError::Asked(format!(
                 "`{row}` is a row of `compare`, and selects its own seed\n  help: omit the seeds \
                  to see the name of its scenario, and then run that"

@@ -2,7 +2,7 @@
 
 use crate::error::CliError;
 use crate::options::named;
-use crate::options::overrides::{no_lease, unfit};
+use crate::options::overrides::{fits_locks, no_lease, unfit};
 use crate::output;
 use locklab_formats::advice::find_danger;
 use locklab_formats::deployment::{describe, options};
@@ -20,6 +20,29 @@ pub(crate) fn put_into(
     registry: &Registry,
     calls: &mut ReplayCommands,
 ) -> Result<Vec<Scenario>, CliError> {
+    check_effect(&scenarios, registry)?;
+    calls.with_options(&options(registry.deployment()));
+    scenarios.into_iter().map(|scenario| apply(scenario, registry, calls)).collect()
+}
+
+/// Moves the scenario of a replayed run, and only warns of an option that has no effect on it.
+pub(crate) fn put_into_replay(
+    scenario: Scenario,
+    registry: &Registry,
+    calls: &mut ReplayCommands,
+) -> Result<Scenario, CliError> {
+    let effect = fits_locks(registry.deployment().numbers(), registry)
+        .and_then(|()| check_effect(std::slice::from_ref(&scenario), registry));
+    match effect {
+        Err(CliError::Asked(why)) => output::tell(&format!("warning: {why}")),
+        other => other?,
+    }
+    calls.with_options(&options(registry.deployment()));
+    apply(scenario, registry, calls)
+}
+
+/// Fails if `--pause` or `--lease` affects none of these scenarios.
+fn check_effect(scenarios: &[Scenario], registry: &Registry) -> Result<(), CliError> {
     let numbers = registry.deployment().numbers();
     // Every run of a table is replayed with the options of the whole table.
     let pauses = |scenario: &Scenario| {
@@ -36,8 +59,7 @@ pub(crate) fn put_into(
     if numbers.lease.is_some() && !scenarios.iter().any(takes_lease) {
         return Err(no_lease());
     }
-    calls.with_options(&options(registry.deployment()));
-    scenarios.into_iter().map(|scenario| apply(scenario, registry, calls)).collect()
+    Ok(())
 }
 
 /// Moves the default scenarios. It drops those that do not go with the deployment, or that become
