@@ -13,7 +13,7 @@ locklab() { "$root/target/release/locklab" "$@"; }
 told() { grep --quiet --fixed-strings --line-regexp -- "$1" "$tutorial" || { echo "the tutorial does not say: $1"; exit 1; }; }
 told 'locklab adapter new my-lock --language python'
 locklab adapter new my-lock --language python
-awk '/^```python$/ { on = 1; next } /^```$/ { on = 0 } on' "$tutorial" > my-lock/adapter.py
+awk '/^```python file=my-lock\/adapter.py$/ { on = 1; next } /^```$/ { on = 0 } on' "$tutorial" > my-lock/adapter.py
 
 told 'locklab test my-lock'
 if [ "$(uname -sm)" = "Linux x86_64" ]; then
