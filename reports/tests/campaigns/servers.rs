@@ -24,6 +24,9 @@ fn project(background: &str, work: &str, edits: &[(&str, &str)]) -> Project {
 const NOT_GIVEN_UP: (&str, &str) =
     (CHECK, r#""bash store.sh GET /_requests > /dev/null; test ! -e $SHARED_DIR/gave-up""#);
 
+/// A test with enough runs for all standard cases of a [`writer`].
+const WHOLE_TEST: &str = "test shop --jobs 1 --time 10m --runs 15";
+
 /// The worker writes every five seconds, and runs `on_error` if that fails.
 fn writer(on_error: &str) -> Project {
     let work = format!(
@@ -38,7 +41,7 @@ fn the_standard_cases_keep_a_server_down_for_minutes() {
     let retry =
         |then| format!("n=0; until put login; do sleep 10; [ $((n += 1)) -lt 12 ] || {then}; done");
     writer(&retry("give_up")).test("--first", 1, &["after a server crash"]);
-    writer(&retry("true")).test("", 0, &[]);
+    writer(&retry("true")).expect(WHOLE_TEST, 0, &[]);
 }
 
 #[test]
@@ -87,7 +90,7 @@ fn the_standard_cases_restart_a_server_again_while_a_worker_reconnects() {
     let reconnect = |then| format!("until put ping; do sleep 5; done; put resume || {then}");
     let restarts_first = |then| format!("sleep 1; {}", reconnect(then));
     writer(&restarts_first("give_up")).test("--first", 1, &["and a server crash"]);
-    writer(&restarts_first("true")).test("", 0, &[]);
+    writer(&restarts_first("true")).expect(WHOLE_TEST, 0, &[]);
 }
 
 #[test]
