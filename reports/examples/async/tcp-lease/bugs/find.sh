@@ -26,7 +26,7 @@ for patch in "$bugs"/${1:-*}.patch; do
     scenario=$(sed -n 's/^Scenario: //p' "$patch")
     cargo test --quiet --manifest-path "$scratch/Cargo.toml" --workspace --test lease_faults -- "$scenario::" \
         > "$scratch/output" 2>&1 || true
-    if found=$(grep --max-count 1 "$guarantee is promised here but was violated" "$scratch/output"); then
+    if found=$(grep --max-count 1 "$guarantee \(is promised here but \)\?was violated" "$scratch/output"); then
         echo "$(basename "$patch" .patch): $found"
     else
         echo "$(basename "$patch" .patch): NOT FOUND"
