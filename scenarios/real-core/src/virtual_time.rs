@@ -25,6 +25,7 @@ pub(super) mod topology;
 pub(crate) mod wire;
 mod workers;
 
+#[cfg(feature = "applications")]
 pub(super) use environment::machines;
 pub use library::VirtualLibrary;
 

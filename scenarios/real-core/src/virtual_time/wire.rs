@@ -24,7 +24,9 @@ pub(crate) mod tests;
 mod zookeeper;
 
 pub(super) use effects::Effects;
-pub(crate) use redis::{NIL, Scripts};
+#[cfg(feature = "applications")]
+pub(crate) use redis::NIL;
+pub(crate) use redis::Scripts;
 pub(crate) use rejection::Edit;
 
 use frame::{Call, Frame, Status};
