@@ -34,19 +34,6 @@ impl Numbers {
     }
 }
 
-/// Runs `compare`, which must pass. If the lock is never granted, so many acquires stay open that
-/// the check of linearizability may be inconclusive.
-fn compare(project: &Project, lock: &str, arguments: &str) -> SearchedReport {
-    let output = project.run(&format!("compare {arguments} --format json"));
-    let failure = format!("compare {arguments}\n{}", stderr(&output));
-    let results = SearchedReport::from_json(&stdout(&output)).expect(&failure);
-    let job = column(&results, lock).job.as_ref();
-    let is_never_granted = job.is_some_and(|job| job.outcome == JobOutcome::NeverStarts);
-    let code = output.status.code();
-    assert!(code == Some(0) || code == Some(3) && is_never_granted, "{code:?}: {failure}");
-    results
-}
-
 fn check_laws(lock: &str, count: u64, check: fn(Numbers, &SearchedReport)) {
     let count = std::env::var("LOCKLAB_DEPLOYMENTS").map_or(count, |it| it.parse().unwrap());
     let project = Project::new();
@@ -56,7 +43,7 @@ fn check_laws(lock: &str, count: u64, check: fn(Numbers, &SearchedReport)) {
         let lease = project.lease(&arguments);
         let is_unsafe = numbers.pauses.map(|pause| {
             let arguments = format!("{arguments} --pause {pause}ms --seeds 1");
-            let results = compare(&project, lock, &arguments);
+            let results = project.compare(&arguments);
             let column = column(&results, lock);
             assert_eq!(
                 (column.tolerated_pause, column.takeover),
