@@ -96,7 +96,7 @@ impl Look<'_> {
 
     /// Records the life of a coordinator, which ends the attempts of earlier lives, and its aborts.
     /// An attempt of this life is over if it is neither in the log nor being voted on. Unless it was
-    /// committed, it is then aborted for ever.
+    /// committed, it is then aborted forever.
     fn aborts_of(&mut self, me: ServerId, coordinator: &Coordinator) -> Result<(), String> {
         let id = u64::from(me.0);
         let life = u64::from(coordinator.life().0);
