@@ -6,15 +6,22 @@
 //! When none is left, that event ends the shortest prefix that is not linearizable. The search
 //! never looks ahead, so it can check a run in progress, and it retains almost no state while no
 //! operation is open.
+//!
+//! Operations of unknown outcome accumulate, because each may take effect at any later time. Two
+//! rules keep their number from multiplying the work. A configuration is dropped if another has the
+//! same state with at least as many of them left. An unknown acquire takes effect only where it can
+//! explain an outcome.
 
 use super::explain::Cause;
 use super::history::{LockAction, OperationOutcome};
 use super::mutex::MutexSemantics;
 use crate::contract::Sharing;
 use crate::id::Owner;
+use best::Best;
 use configuration::{Configuration, Pending};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+mod best;
 mod configuration;
 
 /// The reason why the search ends early.
@@ -25,14 +32,6 @@ pub(super) enum Stop {
     /// The search took more steps than its budget.
     Budget,
 }
-
-/// The number of configurations from which on a search of what can follow saves work. It is more than
-/// a run meets whose clients seldom leave an outcome unknown.
-const MANY: usize = 128;
-
-/// The number of entries of a configuration, and of configurations to compare with, that a step
-/// covers: what is more costs more, so that a budget bounds the time.
-const PER_STEP: usize = 64;
 
 /// The search at one lock: all configurations that its events so far allow.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -87,6 +86,7 @@ impl Search {
         }
         let pending = pending.clone();
         let mut kept = BTreeSet::new();
+        let mut not_taken = Vec::new();
         for configuration in &self.configurations {
             *steps = steps.checked_sub(1).ok_or(Stop::Budget)?;
             if configuration.has_taken(id) {
@@ -96,7 +96,12 @@ impl Search {
             } else if outcome == OperationOutcome::Fail && self.fails_always(&pending) {
                 kept.insert(configuration.clone());
             } else {
-                self.just_in_time(configuration, id, outcome, &mut kept, steps)?;
+                not_taken.push(configuration.clone());
+            }
+        }
+        for configuration in self.reachable(not_taken, id, steps)? {
+            if configuration.is_due(&pending) {
+                kept.extend(configuration.ended(self.semantics, &pending, outcome));
             }
         }
         if kept.is_empty() {
@@ -163,82 +168,35 @@ impl Search {
         }
     }
 
-    /// Lets open and unknown operations take effect in every order that ends with this one.
-    fn just_in_time(
-        &self,
-        from: &Configuration,
-        id: u32,
-        outcome: OperationOutcome,
-        kept: &mut BTreeSet<Configuration>,
-        steps: &mut u64,
-    ) -> Result<(), Stop> {
-        let pending = &self.open[&id];
-        self.reachable(from, Some(id), steps, |configuration| {
-            if configuration.is_due(pending) {
-                kept.extend(configuration.ended(self.semantics, pending, outcome));
-            }
-        })
-    }
-
-    /// Visits every configuration that can follow (on the way `towards` the return of one
-    /// operation, without that one), itself included. If it is not on the way to anything, it stops
-    /// after many.
+    /// Returns the best configurations that can precede the return of operation `id`: those that
+    /// follow from `from` when other open and unknown operations take effect, in any order.
     fn reachable(
         &self,
-        from: &Configuration,
-        towards: Option<u32>,
+        from: Vec<Configuration>,
+        id: u32,
         steps: &mut u64,
-        mut visit: impl FnMut(&Configuration),
-    ) -> Result<(), Stop> {
-        let mut met = BTreeSet::from([from.clone()]);
-        let mut todo = vec![from.clone()];
-        while let Some(configuration) = todo.pop() {
-            visit(&configuration);
-            let many = met.len() > MANY;
-            if many && towards.is_none() {
-                break;
-            }
-            for next in configuration.moves(self.semantics, &self.open, towards, many) {
-                let cost = 1 + next.size() / PER_STEP;
-                *steps = steps.checked_sub(cost as u64).ok_or(Stop::Budget)?;
-                if !met.contains(&next) {
-                    met.insert(next.clone());
-                    todo.push(next);
-                }
+    ) -> Result<BTreeSet<Configuration>, Stop> {
+        let mut reached = Best::default();
+        // Breadth first, a state is met with the most unknown operations left, and covers the rest.
+        let mut todo = VecDeque::from(from);
+        while let Some(configuration) = todo.pop_front() {
+            if reached.insert(&configuration, steps)? {
+                let moves = configuration.moves(self.semantics, &self.open, id);
+                *steps = steps.checked_sub(moves.len() as u64).ok_or(Stop::Budget)?;
+                todo.extend(moves);
             }
         }
-        Ok(())
+        Ok(reached.into_set())
     }
 
-    /// Drops each configuration that another one can still turn into, or that differs from
-    /// another one only by fewer unknown operations left: every event that fits it fits the other.
+    /// Drops each configuration that another one covers.
     fn keep_the_best(&mut self, steps: &mut u64) -> Result<(), Stop> {
-        if self.configurations.len() == 1 {
-            return Ok(());
-        }
-        let all: Vec<_> = self.configurations.iter().cloned().collect();
-        for configuration in all {
-            if self.configurations.len() == 1 {
-                return Ok(());
+        if self.configurations.len() > 1 {
+            let mut best = Best::default();
+            for configuration in &self.configurations {
+                best.insert(configuration, steps)?;
             }
-            if !self.configurations.contains(&configuration) {
-                continue;
-            }
-            let (mut worse, mut compared) = (Vec::new(), 0);
-            self.reachable(&configuration, None, steps, |next| {
-                // All that differ only in what is left stand together, with the one that has nothing left first.
-                let alike = self.configurations.range(next.with_nothing_left()..);
-                for other in alike.take_while(|other| next.differs_in_what_is_left(other)) {
-                    compared += 1;
-                    if *other != configuration && next.covers(other) {
-                        worse.push(other.clone());
-                    }
-                }
-            })?;
-            *steps = steps.checked_sub(compared / PER_STEP as u64).ok_or(Stop::Budget)?;
-            for other in worse {
-                self.configurations.remove(&other);
-            }
+            self.configurations = best.into_set();
         }
         Ok(())
     }
@@ -270,18 +228,14 @@ impl Search {
         outcome: OperationOutcome,
         steps: &mut u64,
     ) -> Cause {
-        let mut holders = BTreeSet::new();
-        let mut token = false;
-        for from in &self.configurations {
-            token |= from.has_taken(id);
-            let enough = self.reachable(from, Some(id), steps, |configuration| {
-                holders.insert(configuration.in_the_way(pending));
-                token |= configuration.could_grant(self.semantics, pending);
-            });
-            if enough.is_err() {
-                return Cause::Other;
-            }
-        }
+        let from = self.configurations.iter().cloned().collect();
+        let Ok(reached) = self.reachable(from, id, steps) else {
+            return Cause::Other;
+        };
+        let holders: BTreeSet<_> = reached.iter().map(|one| one.in_the_way(pending)).collect();
+        let token = reached
+            .iter()
+            .any(|one| one.has_granted(id) || one.could_grant(self.semantics, pending));
         // A process that holds the lock before anything else takes effect is the better example.
         let now = self.configurations.iter().filter_map(|one| one.in_the_way(pending));
         let others =
@@ -309,141 +263,4 @@ impl Search {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::super::cases::{broken, fits, history};
-    use super::super::{Budget, HistoryVerdict, check};
-    use super::*;
-    use std::fmt::Write;
-
-    #[test]
-    fn an_unknown_operation_takes_effect_long_after_it_was_given_up() {
-        let text = "c1 acquire 0..1 ok
-                    c1 release 2..3 unknown
-                    c1 release 4..5 ok
-                    c1 acquire 6..7 ok
-                    c2 acquire 8..9 ok";
-        fits(text, MutexSemantics::PLAIN);
-        // It takes effect once.
-        let again = format!("{text}\n c2 release 10..11 ok\n c1 acquire 12..13 ok");
-        broken(&format!("{again}\n c2 acquire 14..15 ok"), MutexSemantics::PLAIN);
-        fits(&again, MutexSemantics::PLAIN);
-    }
-
-    #[test]
-    fn a_strict_refusal_may_rest_on_an_unknown_acquire() {
-        let strict = MutexSemantics { busy_means_held: true, ..MutexSemantics::PLAIN };
-        let text = "c1 acquire 0..1 unknown
-                    c2 acquire 5..6 fail";
-        fits(text, strict);
-        // But then some operation must have freed the lock.
-        broken(&format!("{text}\n c3 acquire 7..8 ok"), strict);
-        fits(&format!("{text}\n c3 acquire 7..8 ok\n c1 lease-ended 6..6 ok"), strict);
-        broken(&text.replace("0..1", "7..8"), strict);
-    }
-
-    #[test]
-    fn tokens_seen_late_keep_their_place() {
-        let text = "c1 acquire 0..20 ok 2
-                    c1 lease-ended 6..6 ok
-                    c2 acquire 1..5 ok 1
-                    c2 release 5..5 ok
-                    c3 acquire 7..8 ok 3";
-        fits(text, MutexSemantics::FENCED);
-        broken(&text.replace("ok 2", "ok 0"), MutexSemantics::FENCED);
-        broken(&text.replace("ok 2", "ok 4"), MutexSemantics::FENCED);
-        fits(&text.replace("ok 2", "ok 4"), MutexSemantics::PLAIN);
-    }
-
-    /// The second may have been granted before the token of the first was seen: it is the same.
-    #[test]
-    fn two_grants_of_one_hold_that_are_seen_at_one_moment_may_have_one_token() {
-        let text = "c1 acquire 0..5 ok 5
-                    c1 acquire 5..5 ok 5";
-        fits(text, MutexSemantics::REENTRANT_FENCED);
-        fits(&text.replace("5..5 ok 5", "5..5 ok 6"), MutexSemantics::REENTRANT_FENCED);
-        broken(&text.replace("5..5 ok 5", "5..5 ok 4"), MutexSemantics::REENTRANT_FENCED);
-        // In the other order, the first is granted before the second returns, and seen after it.
-        let turned = "c1 acquire 5..5 ok 5
-                      c1 acquire 0..5 ok 5";
-        fits(turned, MutexSemantics::REENTRANT_FENCED);
-        fits(&turned.replace("5..5 ok 5", "5..5 ok 6"), MutexSemantics::REENTRANT_FENCED);
-        broken(&turned.replace("5..5 ok 5", "5..5 ok 4"), MutexSemantics::REENTRANT_FENCED);
-        // Another process has it after them, so both were granted before either token was seen.
-        let both = format!(
-            "c2 acquire 5..5 ok 9
-             {turned}
-             c1 lease-ended 5..5 ok"
-        );
-        fits(&both, MutexSemantics::REENTRANT_FENCED);
-        fits(&both.replace("5..5 ok 5", "5..5 ok 6"), MutexSemantics::REENTRANT_FENCED);
-        broken(&both.replace("5..5 ok 5", "5..5 ok 4"), MutexSemantics::REENTRANT_FENCED);
-    }
-
-    /// An end of the lease between the two makes them two holds, though of one owner.
-    #[test]
-    fn two_holds_of_one_owner_have_two_tokens() {
-        let text = "c1 acquire 5..5 ok 6
-                    c1 acquire 0..5 ok 5
-                    c1 lease-ended 3..3 ok";
-        fits(text, MutexSemantics::FENCED);
-        broken(&text.replace("ok 6", "ok 5"), MutexSemantics::FENCED);
-        fits(&text.replace("ok 6", "ok 5"), MutexSemantics::REENTRANT_FENCED);
-    }
-
-    /// Both are granted before the third, and neither token is seen before its grant.
-    #[test]
-    fn grants_of_two_holds_that_are_seen_late_have_two_tokens() {
-        let text = "c1 acquire 0..20 ok 5
-                    c1 lease-ended 6..6 ok
-                    c2 acquire 0..20 ok 6
-                    c2 lease-ended 6..6 ok
-                    c3 acquire 7..8 ok 9";
-        for semantics in [MutexSemantics::FENCED, MutexSemantics::REENTRANT_FENCED] {
-            fits(text, semantics);
-            fits(&text.replace("ok 6", "ok 4"), semantics);
-            broken(&text.replace("ok 6", "ok 5"), semantics);
-            broken(&text.replace("ok 6", "ok 9"), semantics);
-        }
-    }
-
-    /// Returns a history of clients whose releases are lost, and which all wait again: each may be
-    /// granted and freed unseen.
-    fn hard(clients: u32) -> String {
-        let mut text = String::new();
-        for client in 1..=clients {
-            let at = client * 10;
-            writeln!(text, "c{client} acquire {at}..{} ok", at + 1).expect("a string");
-            writeln!(text, "c{client} release {}..{} unknown", at + 2, at + 3).expect("a string");
-            writeln!(text, "c{client} release {}..{} ok", at + 4, at + 5).expect("a string");
-            writeln!(text, "c{client} acquire {}..9999 ok", at + 6).expect("a string");
-        }
-        text
-    }
-
-    #[test]
-    fn beyond_its_budget_it_says_unknown() {
-        fits(&hard(4), MutexSemantics::PLAIN);
-        let answer = check(&history(&hard(12)), MutexSemantics::PLAIN, Budget { steps: 1_000 });
-        let HistoryVerdict::Unknown { reason } = answer else { panic!("{answer:?}") };
-        assert!(
-            reason.ends_with("limit of 1000 steps on L1; raise it with `--budget`"),
-            "{reason}"
-        );
-    }
-
-    #[test]
-    fn a_process_that_is_gone_leaves_nothing_behind() {
-        let mut search = Search::new(MutexSemantics::PLAIN);
-        let fresh = search.clone();
-        let mut steps = 1_000;
-        for client in 1..=20 {
-            let owner = super::super::cases::owner(client);
-            for action in [LockAction::Acquire, LockAction::Release] {
-                let id = search.called(owner, action);
-                search.returned(id, OperationOutcome::Unknown, &mut steps).expect("it fits");
-            }
-            search.gone(owner);
-        }
-        assert_eq!(search, fresh);
-    }
-}
+mod tests;

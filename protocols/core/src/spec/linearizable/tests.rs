@@ -54,7 +54,7 @@ fn the_search_takes_as_many_steps_as_it_took() {
         };
         2_000 - (0..2_000).filter(decided).count()
     };
-    let expected = [1_811, 1_232, 498, 199, 66, 16, 8];
+    let expected = [1_809, 1_217, 438, 133, 39, 10, 1];
     assert_eq!([2, 4, 8, 16, 32, 64, 128].map(undecided), expected);
 }
 

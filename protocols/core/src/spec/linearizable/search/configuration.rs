@@ -1,6 +1,6 @@
 //! A configuration: one possible state of a lock, with the operations that led to it.
 
-use crate::contract::Mode;
+use crate::contract::{Mode, Sharing};
 use crate::id::{Owner, Token};
 use crate::spec::linearizable::history::{LockAction, OperationOutcome};
 use crate::spec::linearizable::mutex::{Mutex, MutexSemantics};
@@ -88,6 +88,10 @@ impl Configuration {
         self.taken.contains_key(&id)
     }
 
+    pub(super) fn has_granted(&self, id: u32) -> bool {
+        self.taken.get(&id) == Some(&Taken::Granted)
+    }
+
     /// Returns true if all operations that must come before this one have taken effect.
     pub(super) fn is_due(&self, pending: &Pending) -> bool {
         pending.after.iter().all(|id| self.has_taken(*id))
@@ -99,7 +103,7 @@ impl Configuration {
     }
 
     /// Returns the same without any operation of unknown outcome that may still take effect.
-    pub(super) fn with_nothing_left(&self) -> Self {
+    pub(super) fn without_unknown_operations(&self) -> Self {
         let Self { mutex, taken, unseen, spare: _ } = self;
         Self {
             mutex: mutex.clone(),
@@ -109,14 +113,14 @@ impl Configuration {
         }
     }
 
-    /// Returns true if nothing but operations of unknown outcome tells it from the other.
-    pub(super) fn differs_in_what_is_left(&self, other: &Self) -> bool {
+    /// Returns true if it differs from the other only in its unknown operations.
+    pub(super) fn has_state_of(&self, other: &Self) -> bool {
         self.mutex == other.mutex && self.taken == other.taken && self.unseen == other.unseen
     }
 
     /// Returns true if every event that fits the other fits this too.
     pub(super) fn covers(&self, other: &Self) -> bool {
-        self.differs_in_what_is_left(other)
+        self.has_state_of(other)
             && other.spare.iter().all(|(key, count)| self.spare.get(key) >= Some(count))
     }
 
@@ -172,44 +176,45 @@ impl Configuration {
         }
     }
 
-    /// Returns all that can follow when one more operation takes effect. On the way `towards` the
-    /// return of one operation, this leaves out that one and all that can as well come after it. To
-    /// be `frugal` it looks closer at what that is.
+    /// Returns all that can follow when one more operation takes effect before operation `towards`
+    /// returns. This leaves out the operations that can just as well take effect later.
     pub(super) fn moves(
         &self,
         semantics: MutexSemantics,
         open: &BTreeMap<u32, Pending>,
-        towards: Option<u32>,
-        frugal: bool,
+        towards: u32,
     ) -> Vec<Self> {
-        let target = towards.and_then(|id| open.get(&id));
-        let converts = |process: Owner| semantics.converts && self.may_convert(process, open);
-        let serves = |process: Owner, action: LockAction| {
+        let caller = open.get(&towards).map(|pending| pending.process);
+        let always_matters = |process: Owner, action: LockAction| {
             !action.acquires()
-                || converts(process)
                 || semantics.busy_means_held
-                || target.is_none_or(|target| target.process == process)
-                || self.may_end(process, open)
-        };
-        // A grant that nobody saw serves only a release that can still be seen: one that nobody saw
-        // either leaves the lock as it was, with less left to happen.
-        let unseen_serves = |process: Owner, action: LockAction| {
-            !action.acquires()
-                || converts(process)
-                || !frugal
-                || semantics.busy_means_held
-                || target.is_none_or(|target| target.process == process)
-                || self.may_release(process, open)
+                || (semantics.converts && self.may_convert(process, open))
         };
         let mut moves = Vec::new();
         for (id, pending) in open {
-            let due = !self.has_taken(*id) && self.is_due(pending);
-            if due && Some(*id) != towards && serves(pending.process, pending.action) {
+            let process = pending.process;
+            let due = *id != towards && !self.has_taken(*id) && self.is_due(pending);
+            let matters = || {
+                always_matters(process, pending.action)
+                    || caller == Some(process)
+                    || self.may_end(process, open)
+            };
+            if due && matters() {
                 self.take(semantics, *id, open, &mut moves);
             }
         }
-        let serves = |(one, action): &&(Owner, LockAction)| {
-            serves(*one, *action) && unseen_serves(*one, *action)
+        // An unknown acquire can wait until just before a release whose outcome will be seen. There it
+        // lets the release succeed, or lets a hold outlast it. A deeper hold needs it for neither.
+        let serves = |(process, action): &&(Owner, LockAction)| {
+            always_matters(*process, *action)
+                || match semantics.sharing {
+                    Sharing::Alone => {
+                        self.may_release(*process, open) && self.mutex.depth(*process) <= 1
+                    }
+                    Sharing::Modes | Sharing::Permits(_) => {
+                        self.may_release(*process, open) || caller == Some(*process)
+                    }
+                }
         };
         for (process, action) in self.spare.keys().filter(serves) {
             let next = match action {
