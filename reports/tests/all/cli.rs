@@ -177,6 +177,13 @@ fn a_replay_only_warns_of_an_option_without_effect() {
 }
 
 #[test]
+fn the_run_behind_a_cell_only_warns_of_a_lease_that_its_lock_lacks() {
+    let cell = locklab(&["run", "no-fault", "ticket", "--lease", "3s"]);
+    assert_eq!(cell.status.code(), Some(0), "{}", stderr(&cell));
+    assert!(stderr(&cell).contains("warning: `--lease`"), "{}", stderr(&cell));
+}
+
+#[test]
 fn bad_input_gets_one_clear_message() {
     let folder = tempfile::tempdir().expect("a folder");
     let nowhere = path(&folder, "broken.toml/report.json");

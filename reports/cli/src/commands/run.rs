@@ -164,7 +164,7 @@ impl Run {
         let registry = registry.with_budget(self.budget).within(self.run_budget.budget());
         let numbers = self.numbers.numbers();
         // A replay has the options of the comparison that printed it, which need not affect each run.
-        let is_replay = self.seed.is_some();
+        let is_replay = self.seed.is_some() || self.row().is_some();
         if !is_replay {
             fits_locks(&numbers, &registry)?;
         }

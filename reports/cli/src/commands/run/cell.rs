@@ -25,6 +25,11 @@ impl Run {
         }
     }
 
+    /// Returns the row of the table that the first argument names, unless it names a file.
+    pub(super) fn row(&self) -> Option<(Question, Objective)> {
+        Question::named(&self.scenario).filter(|_| !Path::new(&self.scenario).is_file())
+    }
+
     /// Returns the scenario and the seed to run. For a cell that rests on a known counterexample,
     /// it prints that instead, and returns `None`.
     pub(super) fn select_run(
@@ -34,9 +39,7 @@ impl Run {
     ) -> Result<Option<(String, u64)>, CliError> {
         let row = &self.scenario;
         let lock = registry.names()[0];
-        let Some((question, objective)) =
-            Question::named(row).filter(|_| !Path::new(row).is_file())
-        else {
+        let Some((question, objective)) = self.row() else {
             return Ok(Some((row.clone(), self.seed.unwrap_or(1))));
         };
         if self.has_own_seeds() {
