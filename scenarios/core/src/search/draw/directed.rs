@@ -22,11 +22,13 @@ mod partitions;
 mod planner;
 mod settings;
 mod strikes;
+mod takeovers;
 mod workload;
 
 pub(in crate::search) use continuation::continue_from;
 pub(in crate::search) use director::Director;
 pub(super) use partitions::draw_partitions;
+pub(super) use takeovers::draw_takeover;
 
 use super::{AT_THE_BORDER, Draw, TRIES, millis};
 use crate::any_lock::AnyLock;
