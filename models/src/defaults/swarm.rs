@@ -6,7 +6,7 @@
 
 use super::{are_derived, within_promises};
 use crate::state::MOST_NODES;
-use locklab_core::contract::{Erased, Guarantee, OperatorAct, Protocol, Sharing};
+use locklab_core::contract::{Assumption, Erased, Guarantee, OperatorAct, Protocol, Sharing};
 use locklab_core::family::{Description, Draw, DrawnValues, Values};
 use locklab_core::model::{ModelConfig, ModelSize};
 use locklab_core::stable_hash::StableHasher;
@@ -41,16 +41,23 @@ pub fn combined_models(lock: &Description, size: ModelSize) -> Vec<ModelConfig<E
 }
 
 /// Returns variants of a model in which an operator takes locks away from their holders. That
-/// violates a lease, but the servers must still follow their rules and issue increasing tokens.
+/// violates a lease, but the servers must still follow their rules. They must also issue increasing
+/// tokens, unless the lock promises that only without such an operator.
 fn with_an_operator(model: &ModelConfig<Erased>) -> [ModelConfig<Erased>; 2] {
     let acts = [
-        (OperatorAct::DeleteLocks, "an operator who deletes locks"),
-        (OperatorAct::EndSession, "an operator who ends sessions"),
+        (OperatorAct::DeleteLocks, Assumption::NoLockDeleted, "an operator who deletes locks"),
+        (OperatorAct::EndSession, Assumption::NoSessionEnded, "an operator who ends sessions"),
     ];
-    acts.map(|(act, name)| {
+    let promises = model.setting.protocol.promises();
+    acts.map(|(act, absence, name)| {
+        let keeps_order = promises.iter().any(|promise| {
+            promise.guarantee == Guarantee::TokenOrder && !promise.assumes.contains(&absence)
+        });
         let mut model = model.clone();
         model.setting.protocol = model.setting.protocol.with_an_operator(act);
-        model.watch.retain(|it| [Guarantee::Agreement, Guarantee::TokenOrder].contains(it));
+        model.watch.retain(|it| {
+            *it == Guarantee::Agreement || keeps_order && *it == Guarantee::TokenOrder
+        });
         let names = Vec::from_iter(model.servers.take().into_iter().chain([name.to_owned()]));
         model.named(&names.join(", "))
     })

@@ -1,8 +1,10 @@
 //! Random walks: the same for the same seed, far beyond the bounds of a search, and able to find.
 
-use locklab_models::{WalkLimits, beyond, walk};
+use locklab_models::defaults::{combined_models, walk_steps};
+use locklab_models::{ModelCheck, WalkLimits, beyond, walk};
 use locklab_protocols::contract::{Fencing, Guarantee};
 use locklab_protocols::locks;
+use locklab_protocols::model::ModelSize;
 
 fn walks(seed: u64, most: u64) -> WalkLimits {
     WalkLimits { seed, most, longest: 400 }
@@ -21,6 +23,22 @@ fn walks_find_what_breaks_and_find_it_again() {
     assert_eq!(walk(&configuration, walks(1, 20_000), |_| true), found);
     let other = walk(&configuration, walks(2, 20_000), |_| true);
     assert_ne!(other.broken.map(|stumble| stumble.story), Some(stumble.story.clone()));
+}
+
+/// Deleting a lock also deletes its counter, so such tokens repeat, unlike log indexes.
+#[test]
+fn walks_with_an_operator_require_increasing_tokens_only_where_they_are_promised() {
+    let locks = locks::descriptions();
+    let models = locks.iter().flat_map(|lock| combined_models(lock, ModelSize::default()));
+    let mut watched = Vec::new();
+    for model in models.filter(|model| model.about().contains("an operator who deletes locks")) {
+        let violation = walk_steps(&model, 5_000, &mut |_| true).broken;
+        assert!(violation.is_none(), "{} with {}", model.protocol(), model.about());
+        let watches_tokens = model.watch.contains(&Guarantee::TokenOrder);
+        assert_eq!(watches_tokens, !model.about().contains("counter = true"), "{}", model.about());
+        watched.push(watches_tokens);
+    }
+    assert!(watched.contains(&true) && watched.contains(&false));
 }
 
 /// A guarantee that is exhausted within bounds holds beyond them, as far as the walks go; and they
