@@ -130,10 +130,15 @@ impl RaftServer {
                 if sending.as_ref().is_some_and(|one| one.snapshot.last.index <= installed.last) {
                     *sending = None;
                 }
+                // If a newer snapshot is on its way, this answer is a repeat. To follow it up would
+                // multiply the messages in each round trip.
+                let is_repeat = sending.is_some();
                 progress.match_index = progress.match_index.max(installed.last);
                 progress.next_index = progress.next_index.max(progress.match_index.next());
                 self.advance_commit_index(out);
-                self.replicate(from, out);
+                if !is_repeat {
+                    self.replicate(from, out);
+                }
             }
             (Some(wants), Some(sending)) if sending.snapshot.last.index == installed.last => {
                 // A part that comes twice is answered twice; only the first answer is followed up

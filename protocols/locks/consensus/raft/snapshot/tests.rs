@@ -56,6 +56,12 @@ fn a_requested_chunk_is_sent_once() {
 }
 
 #[test]
+fn a_repeated_confirmation_of_an_older_snapshot_sends_nothing() {
+    assert_eq!(hears(&mut sends(), 2, installed(8, None)), [] as [String; 0]);
+    assert_eq!(hears(&mut sends(), 2, installed(9, None)).len(), 1, "the log follows at once");
+}
+
+#[test]
 fn a_reply_for_another_snapshot_is_ignored() {
     let mut leader = sends();
     assert_eq!(hears(&mut leader, 2, installed(8, Some(4))), [] as [String; 0]);
