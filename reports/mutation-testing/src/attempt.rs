@@ -144,7 +144,9 @@ fn how(status: ExitStatus, complained: &mut File) -> Option<End> {
         return None;
     }
     let text = text_of(complained);
-    let last = text.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default().trim();
+    // Rust follows the reason for an abort with advice on backtraces.
+    let is_reason = |line: &&str| !line.is_empty() && !line.contains("`RUST_BACKTRACE=");
+    let last = text.lines().map(str::trim).rfind(is_reason).unwrap_or_default();
     let why = if last.is_empty() { status.to_string() } else { last.to_owned() };
     #[cfg(unix)]
     if let Some(signal) = std::os::unix::process::ExitStatusExt::signal(&status) {
@@ -216,6 +218,8 @@ mod tests {
         let overflows = "echo 'it has overflowed its stack' >&2; kill -ABRT $$";
         let why = "it has overflowed its stack".to_owned();
         assert_eq!(cut_off(overflows, 100), Some(CutOff::Aborted(why)));
+        let advises = "printf 'no memory\\nnote: run with `RUST_BACKTRACE=1`\\n' >&2; exit 101";
+        assert_eq!(cut_off(advises, 100), Some(CutOff::Aborted("no memory".to_owned())));
         assert!(matches!(cut_off("exit 101", 100), Some(CutOff::Aborted(_))));
         // More than a pipe holds.
         let talks = "head -c 1000000 /dev/zero >&2; exit 0";
