@@ -59,7 +59,7 @@ cargo run --release -- mutants --record docs/mutation-results.md
 ```
 
 The command applies each mutant, runs the built-in scenarios, the search and the model checker against
-it, and then runs the same tests on the unmodified locks. With `--only`, the other rows are kept.
+it, and then runs the same tests on the unmodified locks. To repeat one row, add `--only ID`; the other rows are kept.
 
 - Catalogue: `run` is the index of the first run that caught the mutant. Scenarios that are known to
   catch it run first.
@@ -90,7 +90,7 @@ pub fn track_record(mutants: &[Mutant], score: &Score, bugs: &[Bug], before: &st
         text += &format!("Not tested yet: {}.\n", untried.join(", "));
     }
     text += "\n## Mutants\n\n";
-    text += "| bug | source | found by | replay |\n| --- | --- | --- | --- |\n";
+    text += "| bug | source | found by |\n| --- | --- | --- |\n";
     text += &planted.concat();
     text += "\n## Benign changes\n\nThese violate no guarantee, so no check may report them.\n\n";
     text += "| change | why it is benign | found by |\n| --- | --- | --- |\n";
@@ -112,13 +112,12 @@ struct Rows<'a> {
 impl Rows<'_> {
     fn fault(&self, mutant: &Mutant) -> Option<String> {
         let Mutant { id, what, source, why, .. } = mutant;
-        let replay = format!("`cargo run --release -- mutants --only {id}`");
         self.row(mutant, |trial| {
             let by = match (mutant.kind, trial.caught()) {
                 (MutantKind::Open, false) => format!("{}; known survivor: {why}", found_by(trial)),
                 _ => found_by(trial),
             };
-            line(&[&format!("**{id}** {what}"), source, &by, &replay])
+            line(&[&format!("**{id}** {what}"), source, &by])
         })
     }
 
@@ -199,7 +198,7 @@ mod tests {
             "| nothing; known survivor: nobody has tried four servers |",
             "| **T1** A release deletes",
             "catalogue: progress in `calm`, run 4; search: progress, 7 / >50 runs (2 of 3)",
-            "`cargo run --release -- mutants --only T1`",
+            "add `--only ID`",
             "| **T2** as it was told | x |",
             "| **B1** ",
             "| nothing |",
