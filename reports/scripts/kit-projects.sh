@@ -4,7 +4,7 @@
 #
 #     reports/scripts/kit-projects.sh [python] [pytest] [node] [go] [java] [rust]
 #
-# It needs a debug build, Redis, and redis-py and ioredis as install-servers.sh installs them.
+# It needs a release build, Redis, and redis-py, pytest and ioredis as install-servers.sh installs them.
 # shellcheck disable=SC2329 # The functions are called by name.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -104,7 +104,7 @@ for kit; do
         cd "$scratch/$kit"
         "create_$kit" > /dev/null
         expect 50 '1 > 0' fails 'test 1'
-        expect 50 '1 < 0' passes 'replay 0' 'test 0'
+        expect 150 '1 < 0' passes 'replay 0' 'test 0'
         expect 1 '1 > 0' fails 'replay 1'
     )
     echo "$kit project: ok"
