@@ -177,7 +177,7 @@ impl Search {
         steps: &mut u64,
     ) -> Result<BTreeSet<Configuration>, Stop> {
         let mut reached = Best::default();
-        // Breadth first, a state is met with the most unknown operations left, and covers the rest.
+        // The shortest path to a state uses the fewest unknown operations, so it is searched first.
         let mut todo = VecDeque::from(from);
         while let Some(configuration) = todo.pop_front() {
             if reached.insert(&configuration, steps)? {
