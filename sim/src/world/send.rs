@@ -34,7 +34,9 @@ impl World {
                     at = self.connections.arrival((from, slot, connection), at, self.now);
                     earliest_copy = at;
                 }
-                self.trace_sent(from, to, &body, Fate::Arrives(at));
+                if self.observer.is_tracing() {
+                    self.trace_sent(from, to, &body, Fate::Arrives(at));
+                }
                 if let Some(delay) = copy {
                     let copy = self.system.duplicate(&body);
                     self.dispatch(from, slot, copy, earliest_copy.max(leaves + delay));
@@ -42,18 +44,19 @@ impl World {
                 self.dispatch(from, slot, body, at);
             }
             Err(fate) => {
-                self.trace_sent(from, to, &body, fate);
+                if self.observer.is_tracing() {
+                    self.trace_sent(from, to, &body, fate);
+                }
                 self.system.discard_message(body);
             }
         }
     }
 
-    #[inline]
+    #[cold]
     fn trace_sent(&mut self, from: usize, to: NodeId, body: &MessageHandle, fate: Fate) {
-        self.observer.record(self.now, || {
-            let message = format!("{:?}", self.system.message(body));
-            TraceEvent::Sent { from: self.nodes[from].id, to, message, fate }
-        });
+        let from = self.nodes[from].id;
+        let message = format!("{:?}", self.system.message(body));
+        self.trace(|| TraceEvent::Sent { from, to, message, fate });
     }
 
     #[inline(always)]

@@ -65,12 +65,9 @@ impl World {
     #[inline(always)]
     fn deliver(&mut self, from: usize, to: usize, body: MessageHandle, sent: Time) {
         let (from, to_id) = (self.nodes[from].id, self.nodes[to].id);
-        self.observer.record(self.now, || TraceEvent::Delivered {
-            from,
-            to: to_id,
-            message: format!("{:?}", self.system.message(&body)),
-            sent,
-        });
+        if self.observer.is_tracing() {
+            self.trace_delivery(from, to_id, &body, sent);
+        }
         if let Some(surveyor) = &mut self.surveyor {
             surveyor.sent = sent;
         }
@@ -79,6 +76,12 @@ impl World {
         }
         self.observer.begin_input(self.now, to_id, Some((from, sent)));
         self.step(to, HostInput::Message(from, body));
+    }
+
+    #[cold]
+    fn trace_delivery(&mut self, from: NodeId, to: NodeId, body: &MessageHandle, sent: Time) {
+        let message = format!("{:?}", self.system.message(body));
+        self.trace(|| TraceEvent::Delivered { from, to, message, sent });
     }
 
     /// Handles a timer's queue entry. Stale entries are ignored, and postponed timers are queued
