@@ -32,7 +32,9 @@ impl Readers {
     }
 
     /// Returns the holds with their locks, in the order of locks and sessions.
-    pub(super) fn iter(&self) -> impl Iterator<Item = (LockId, &Hold)> {
+    pub(super) fn iter(
+        &self,
+    ) -> impl DoubleEndedIterator<Item = (LockId, &Hold)> + ExactSizeIterator {
         self.0.iter().map(|((lock, _), hold)| (*lock, hold))
     }
 

@@ -37,19 +37,15 @@ impl LockTable {
 
     /// Returns at most `limit` rows, starting at the offset `from`.
     pub(in crate::raft) fn rows(&self, from: usize, limit: usize) -> Vec<LockRow> {
-        // Skipped rows are not copied.
-        let sessions = self.sessions.iter().skip(from);
-        let locks = self.locks.iter().skip(from.saturating_sub(self.sessions.len()));
-        let sessions = sessions.map(|(id, session)| LockRow::Session(*id, session.clone()));
-        let locks = locks.map(|(id, lock)| LockRow::Lock(*id, lock.clone()));
-        let before = self.sessions.len() + self.locks.len();
-        let readers = self.readers.iter().skip(from.saturating_sub(before));
-        let readers = readers.map(|(lock, hold)| LockRow::Reader(lock, *hold));
-        let counters = self.counters.iter().map(|(lock, last)| LockRow::Counter(*lock, *last));
-        let others = counters.chain(self.checkpoints.values().copied().map(LockRow::Checkpoint));
-        let others = others.chain(self.leases.iter().map(|(id, ttl)| LockRow::Lease(*id, *ttl)));
-        let others = others.skip(from.saturating_sub(before + self.readers.len()));
-        sessions.chain(locks).chain(readers).chain(others).take(limit).collect()
+        let Self { sessions, locks, readers, counters, checkpoints, leases } = self;
+        let mut part = Part { skip: from, limit, rows: Vec::new() };
+        part.extend(sessions.iter(), |(id, session)| LockRow::Session(*id, session.clone()));
+        part.extend(locks.iter(), |(id, lock)| LockRow::Lock(*id, lock.clone()));
+        part.extend(readers.iter(), |(lock, hold)| LockRow::Reader(lock, *hold));
+        part.extend(counters.iter(), |(lock, last)| LockRow::Counter(*lock, *last));
+        part.extend(checkpoints.values().copied(), LockRow::Checkpoint);
+        part.extend(leases.iter(), |(id, ttl)| LockRow::Lease(*id, *ttl));
+        part.rows
     }
 
     /// Builds the table that has these rows.
@@ -70,6 +66,35 @@ impl LockTable {
             }
         }
         table
+    }
+}
+
+/// Consecutive rows, collected from one map of the table after another.
+struct Part {
+    /// The number of rows that remain to be skipped.
+    skip: usize,
+    limit: usize,
+    rows: Vec<LockRow>,
+}
+
+impl Part {
+    /// Appends the entries of the next map that belong to this part. A `BTreeMap` cannot seek to an
+    /// offset, so the walk starts at the nearer end.
+    fn extend<I>(&mut self, entries: I, to_row: impl FnMut(I::Item) -> LockRow)
+    where
+        I: DoubleEndedIterator + ExactSizeIterator,
+    {
+        let start = self.rows.len();
+        let before = self.skip.min(entries.len());
+        let count = (self.limit - start).min(entries.len() - before);
+        let after = entries.len() - before - count;
+        self.skip -= before;
+        if before <= after {
+            self.rows.extend(entries.skip(before).take(count).map(to_row));
+        } else {
+            self.rows.extend(entries.rev().skip(after).take(count).map(to_row));
+            self.rows[start..].reverse();
+        }
     }
 }
 
