@@ -1,6 +1,7 @@
 """PostgreSQL's advisory locks, which belong to a session."""
 
 import zlib
+from collections import defaultdict
 
 import psycopg
 from locklab_adapter import Adapter, Refused, run
@@ -13,6 +14,8 @@ class Advisory(Adapter):
 
     def init(self, settings):
         self.address, self.plain = settings.address(), settings.options.get("plain")
+        # For each lock, the connection of each acquire that has not been released.
+        self.holds = defaultdict(list)
 
     def connect(self):
         if self.connection is None or self.connection.closed or self.connection.broken:
@@ -32,11 +35,14 @@ class Advisory(Adapter):
             # The timeout can fire just after the lock was granted, and a rollback does not release a session lock.
             self.release(lock)
             raise Refused(definite=True, why=str(error)) from error
+        self.holds[lock].append(connection)
 
     def check(self, lock):
         """A session that answers still has its locks: nobody can take them away."""
         if self.plain:
             return True
+        if self.holds[lock][:1] != [self.connection]:
+            return False  # The lock ended with an earlier session.
         if self.connection.closed or self.connection.broken:
             return False
         try:
@@ -45,6 +51,7 @@ class Advisory(Adapter):
             return False
 
     def release(self, lock):
+        del self.holds[lock][-1:]
         if self.connection.closed or self.connection.broken:
             return False
         return self.connection.execute("SELECT pg_advisory_unlock(%s)", (zlib.crc32(lock.encode()),)).fetchone()[0]
