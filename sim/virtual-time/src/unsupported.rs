@@ -89,6 +89,7 @@ impl World {
         fn change_clocks(&mut Self, NodeId, impl FnOnce(&mut Clocks, Time));
         fn advance_clocks(&mut Self, std::time::Duration);
         fn reset_connections(&mut Self, NodeId, NodeId) -> usize;
+        fn abandoned_connections(&Self, NodeId, NodeId) -> Vec<Time>;
         fn replace_delivery(&mut Self, &crate::Delivery, &[u8]);
         fn send_as_server(&mut Self, crate::ConnectionId, &[u8], bool);
         fn retransmit_now(&mut Self);

@@ -77,7 +77,7 @@ impl Assumption {
             }
             Self::ConnectionStaysUp => "the holder's connection is not reset",
             Self::ConnectionsClose => {
-                "a client that dies closes its connection, unlike in a power loss"
+                "the server sees a connection close, unlike after a power loss or a long partition"
             }
             Self::ClockSpeed => "a client's clock runs at the right speed",
             Self::ServersKeepData => "no server restarts, because this deployment then loses locks",

@@ -142,6 +142,7 @@ pub(super) fn run(
     }
     driver.history.effective_faults += driver.effective_faults();
     driver.history.rejectable = driver.environment.rejectable_requests();
+    driver.history.abandoned = driver.abandoned_connections();
     let Driver { environment, history, .. } = driver;
     let (end, hash, steps) = (environment.now(), environment.trace_hash(), environment.steps());
     Ok(History { end, hash, steps, traffic: environment.take_traffic(), ..history })
@@ -158,6 +159,17 @@ impl Driver<'_> {
 
     fn slot(&self, client: usize) -> usize {
         self.profile.servers + client
+    }
+
+    fn abandoned_connections(&self) -> Vec<(usize, Time)> {
+        let mut abandoned = Vec::new();
+        for client in 0..self.profile.clients() {
+            for server in 0..self.profile.servers {
+                let times = self.environment.abandoned_connections(self.slot(client), server);
+                abandoned.extend(times.into_iter().map(|at| (client, at)));
+            }
+        }
+        abandoned
     }
 
     fn log(&mut self, entry: Entry) {

@@ -30,6 +30,8 @@ pub(super) struct History {
     pub(super) traffic: Vec<Transmission>,
     /// The requests that their servers could have rejected.
     pub(super) rejectable: BTreeSet<RequestKey>,
+    /// The clients whose TCP gave up on a connection that a server still had open, and when.
+    pub(super) abandoned: Vec<(usize, Time)>,
     /// The adapters that exited by themselves.
     pub(super) exits: Vec<Failure>,
     /// The adapters that failed to answer `init` with `ready`.

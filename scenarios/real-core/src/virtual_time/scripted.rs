@@ -6,9 +6,10 @@ use super::rejections::{RejectionTrap, RequestKey};
 use super::workers::{COUNTED_SEEDS, RECURRING_STARTS, start_seed};
 use crate::RealError;
 use locklab_host::environment::Environment;
+use locklab_protocols::time::Time;
 use locklab_sim::Plan;
 use locklab_sim::network::{Delay, Network};
-use locklab_virtual_time::Config;
+use locklab_virtual_time::{Config, NodeId};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -83,6 +84,11 @@ pub(crate) trait ScriptedEnvironment: Environment {
     fn rejectable_requests(&self) -> BTreeSet<RequestKey> {
         BTreeSet::new()
     }
+
+    /// When the node in one slot timed out on a connection and left the other's end open.
+    fn abandoned_connections(&self, _slot: usize, _peer: usize) -> Vec<Time> {
+        Vec::new()
+    }
 }
 
 impl ScriptedEnvironment for VirtualEnvironment {
@@ -94,6 +100,11 @@ impl ScriptedEnvironment for VirtualEnvironment {
     fn rejectable_requests(&self) -> BTreeSet<RequestKey> {
         let candidates = self.tracer.rejections.candidates.iter();
         candidates.map(|&(client, server, sent)| (client, server, self.run_time(sent))).collect()
+    }
+
+    fn abandoned_connections(&self, slot: usize, peer: usize) -> Vec<Time> {
+        let times = self.world.abandoned_connections(NodeId(slot), NodeId(peer));
+        times.into_iter().map(|at| self.run_time(at)).collect()
     }
 }
 

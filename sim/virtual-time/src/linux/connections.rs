@@ -3,7 +3,7 @@
 use super::directory::stored_default;
 use super::tcp::EndId;
 use super::world::World;
-use crate::{ConnectionId, Delivery, Error, Event, NodeId, RequestId};
+use crate::{ConnectionId, Delivery, Error, Event, NodeId, RequestId, Time};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// The longest host name that DNS allows.
@@ -70,6 +70,16 @@ impl World {
     /// peer's ends stay half-open until they send something.
     pub fn reset_connections(&mut self, node: NodeId, peer: NodeId) -> usize {
         self.kernel.tcp.reset_connections(node, peer)
+    }
+
+    /// Returns the times at which `node` gave up retransmitting on a connection that `peer`
+    /// still had open. TCP sends nothing then, so the peer's end stays half-open.
+    pub fn abandoned_connections(&self, node: NodeId, peer: NodeId) -> Vec<Time> {
+        let abandoned = self.kernel.tcp.abandoned.iter();
+        abandoned
+            .filter(|(by, with, _)| (*by, *with) == (node, peer))
+            .map(|(_, _, at)| *at)
+            .collect()
     }
 
     /// Gives the receiver other bytes in place of the [delivery](Event::Delivered) that

@@ -94,6 +94,19 @@ fn timeouts_end_a_partitioned_connection() {
 }
 
 #[test]
+fn only_a_timeout_without_a_reset_abandons_a_connection() {
+    for (steps, expected) in
+        [("sleep=2 send read", 1), ("user-timeout=5 sleep=2 send read", 1), ("keep-alive read", 0)]
+    {
+        let mut lab = connected(steps);
+        lab.cuts = PARTITION.into();
+        lab.text(2000.0);
+        assert_eq!(lab.world.abandoned_connections(CLIENT, SERVER).len(), expected, "{steps}");
+        assert_eq!(lab.world.abandoned_connections(SERVER, CLIENT), [], "{steps}");
+    }
+}
+
+#[test]
 fn a_connect_hangs_in_a_partition_and_times_out() {
     let mut lab = with_server();
     lab.cuts = PARTITION.into();

@@ -220,6 +220,10 @@ impl<'a> Checker<'a> {
                 (Some(_), _) => "crashed".to_owned(),
                 _ if was_cancelled => format!("cancelled its {}", last.kind.name()),
                 (_, Outcome::Released(ReleaseOutcome::Done)) => return None,
+                // That is the leak's effect, and not its cause.
+                (_, Outcome::Refused { definite: true }) if record.role == Role::Audit => {
+                    return None;
+                }
                 (_, Outcome::Released(ReleaseOutcome::Unknown)) if last.error.is_none() => {
                     return None;
                 }
@@ -246,21 +250,48 @@ impl<'a> Checker<'a> {
             let failure = record.calls.iter().skip(1).rfind(is_failure);
             let ended = failure.and_then(|call| call.answered).or(record.crashed)?;
             let stop = faults().find(|fault| fault.action.stops_client() && fault.from >= ended);
-            let was_free = self.profile.permits() == 1
-                && self.holds.iter().any(|hold| {
-                    ended < hold.asked && hold.granted < at && hold.record.conflicts_with(record)
-                });
             let excuse = match stop {
                 None => Assumption::ReleaseSucceeds
                     .broken_by(self.history.last_interruption(record.client, ended)?),
-                Some(fault)
-                    if fault.action == Action::PowerOff && class == LockClass::Connection =>
-                {
-                    Assumption::ConnectionsClose.broken_by(fault)
+                Some(stop) => {
+                    Assumption::ConnectionsClose.broken_by(self.half_open_by(record, stop, at)?)
                 }
-                Some(_) => return None,
             };
-            (ended <= at && !was_free).then_some(excuse)
+            (ended <= at && !self.was_free_between(record, ended, at)).then_some(excuse)
         })
+    }
+
+    /// The fault that keeps a server from seeing the end of a stopped client's connection lock.
+    fn half_open_by(
+        &self,
+        record: &Record,
+        stop: &'a Disturbance,
+        at: Time,
+    ) -> Option<&'a Disturbance> {
+        if self.profile.class() != LockClass::Connection {
+            return None;
+        }
+        if stop.action == Action::PowerOff {
+            return Some(stop);
+        }
+        let period = record.acquire()?.asked..=at;
+        let mut abandoned = self.history.abandoned.iter();
+        let (_, when) =
+            abandoned.find(|(by, when)| *by == record.client && period.contains(when))?;
+        self.history.last_interruption(record.client, *when)
+    }
+
+    /// True if a grant in this period shows that a session no longer kept the lock. A reentrant
+    /// lock is granted to the same holder either way.
+    fn was_free_between(&self, record: &Record, from: Time, to: Time) -> bool {
+        let may_reenter = |other: &Record| {
+            self.profile.description.reentrant
+                && other.client == record.client
+                && other.name == record.name
+        };
+        let grants = self.holds.iter().filter(|hold| from < hold.asked && hold.granted < to);
+        let mut holders = grants.map(|hold| hold.record);
+        self.profile.permits() == 1
+            && holders.any(|other| other.conflicts_with(record) && !may_reenter(other))
     }
 }

@@ -99,6 +99,8 @@ pub(crate) struct Tcp {
     pub(super) forwards: BTreeMap<(Option<NodeId>, SocketAddrV4), (NodeId, u16)>,
     /// The nodes that neither send nor answer.
     pub(super) powered_off: BTreeSet<NodeId>,
+    /// For each end that timed out while its peer's was open: its node, the peer's node and the time.
+    pub(super) abandoned: Vec<(NodeId, NodeId, Time)>,
     ends: BTreeMap<EndId, End>,
     listeners: BTreeMap<FileId, Listener>,
     owners: PortOwners,

@@ -32,9 +32,10 @@ enum Action {
 
 impl Tcp {
     pub(crate) fn on_timer(&mut self, id: EndId, now: Time) {
-        self.update(id, |end, effects| {
+        let action = self.update(id, |end, effects| {
             end.timer = end.timer.filter(|&at| at > now);
-            match end.next_action().filter(|(at, _)| *at <= now.0).map(|(_, action)| action) {
+            let action = end.next_action().filter(|(at, _)| *at <= now.0).map(|(_, action)| action);
+            match action {
                 Some(Action::GiveUp) => end.fail(libc::ETIMEDOUT, effects),
                 Some(Action::Abort) => end.abort(libc::ETIMEDOUT, effects),
                 Some(Action::Retransmit) => {
@@ -48,7 +49,15 @@ impl Tcp {
                 }
                 None => {}
             }
+            action
         });
+        if action.flatten() == Some(Action::GiveUp)
+            && let Some(peer) = self.ends.get(&id.peer())
+            && peer.is_established()
+            && !peer.has_received_fin
+        {
+            self.abandoned.push((peer.peer_node, peer.node, now));
+        }
     }
 
     /// Retransmits whatever has not been acknowledged, without waiting for its timer.

@@ -305,11 +305,65 @@ fn a_silent_death_may_keep_a_connection_but_not_a_lease() {
             Record { crashed: Some(time(100)), ..record(&[(0, CallKind::Acquire, GRANTED)]) };
         bug_of(vec![dead, waiter(1, 200, 12_000)], &[fault(100, action)], profile).is_some()
     };
-    let mut connection = fixed_lease();
-    connection.description.leases = false;
-    assert!(!blocked(Action::PowerOff, &connection));
-    assert!(blocked(Action::Crash, &connection));
+    assert!(!blocked(Action::PowerOff, &connection_lock()));
+    assert!(blocked(Action::Crash, &connection_lock()));
     assert!(blocked(Action::PowerOff, &renewed_lease()));
+}
+
+/// A holder whose release at 100 fails, because of the first fault.
+fn failed_release() -> Record {
+    let mut failed = holder(0, (0, 0, 100));
+    failed.calls[1].outcome = Outcome::Released(ReleaseOutcome::Unknown);
+    failed
+}
+
+fn connection_lock() -> Profile {
+    let mut profile = fixed_lease();
+    profile.description.leases = false;
+    profile
+}
+
+#[test]
+fn a_half_open_connection_may_keep_a_connection_lock_after_its_client_has_stopped() {
+    let leaks = |abandoned: &[(usize, Time)], profile: &Profile| {
+        let records = vec![failed_release(), waiter(1, 15_000, 23_000)];
+        let mut history =
+            history(records, &[fault(50, Action::Cut(200)), fault(9000, Action::Crash)]);
+        history.abandoned.extend(abandoned.iter().copied());
+        rule(&history, profile).is_some()
+    };
+    assert!(!leaks(&[(0, time(100))], &connection_lock()));
+    assert!(leaks(&[], &connection_lock()));
+    assert!(leaks(&[(1, time(100))], &connection_lock()));
+    assert!(leaks(&[(0, time(30_000))], &connection_lock()));
+    assert!(leaks(&[(0, time(100))], &renewed_lease()));
+}
+
+#[test]
+fn a_reentry_does_not_show_that_a_failed_release_freed_the_lock() {
+    let leaks = |next_holder, reentrant, faults: &[Disturbance]| {
+        let mut profile = connection_lock();
+        profile.description.reentrant = reentrant;
+        let records =
+            vec![failed_release(), holder(next_holder, (200, 200, 300)), waiter(2, 15_000, 23_000)];
+        bug_of(records, faults, &profile).is_some()
+    };
+    let faults = [fault(100, Action::Reject), fault(9000, Action::Crash)];
+    assert!(!leaks(0, true, &faults[..1]));
+    assert!(leaks(0, false, &faults[..1]));
+    assert!(leaks(1, true, &faults[..1]));
+    assert!(leaks(0, true, &faults));
+}
+
+#[test]
+fn a_leak_names_the_last_failed_session_and_not_a_refused_auditor() {
+    let auditor = |from, to| Record { role: Role::Audit, name: "c4".into(), ..waiter(3, from, to) };
+    let quitter = Record { name: "c3".into(), ..waiter(2, 10, 50) };
+    let records = vec![failed_release(), quitter, auditor(200, 8200), auditor(15_000, 23_000)];
+    let history = history(records, &[fault(100, Action::Reset), fault(9000, Action::Crash)]);
+    let verdict = check(&history, &renewed_lease());
+    let summary = &verdict.bug().expect("the lock has leaked").summary;
+    assert!(summary.contains("c3 had an unsuccessful acquire"), "{summary}");
 }
 
 #[test]
