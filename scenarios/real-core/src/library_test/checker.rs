@@ -67,6 +67,7 @@ impl Assumption {
         (Self::ServersKeepData..=Self::ServerClocks).contains(&self)
     }
 
+    /// The first words name the limit in users' `accepted.toml`, so they must not change.
     pub(super) fn describe(self) -> &'static str {
         match self {
             Self::WorkEndsWithinLease => {
@@ -77,7 +78,7 @@ impl Assumption {
             }
             Self::ConnectionStaysUp => "the holder's connection is not reset",
             Self::ConnectionsClose => {
-                "the server sees a connection close, unlike after a power loss or a long partition"
+                "a client that dies closes its connection, and no power loss or long partition hides that"
             }
             Self::ClockSpeed => "a client's clock runs at the right speed",
             Self::ServersKeepData => "no server restarts, because this deployment then loses locks",

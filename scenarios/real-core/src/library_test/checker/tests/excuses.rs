@@ -2,7 +2,9 @@
 
 use super::*;
 use crate::library_test::case::Server;
+use crate::library_test::checker::Assumption;
 use crate::library_test::history::Role;
+use locklab_scenarios_core::test_report::DesignLimit;
 
 #[test]
 fn a_loss_after_a_release_is_a_bug_only_if_the_race_caused_it() {
@@ -337,6 +339,14 @@ fn a_half_open_connection_may_keep_a_connection_lock_after_its_client_has_stoppe
     assert!(leaks(&[(1, time(100))], &connection_lock()));
     assert!(leaks(&[(0, time(30_000))], &connection_lock()));
     assert!(leaks(&[(0, time(100))], &renewed_lease()));
+}
+
+#[test]
+fn the_limit_of_half_open_connections_keeps_its_released_name() {
+    let assumption = Assumption::ConnectionsClose.describe().to_owned();
+    let limit =
+        DesignLimit { guarantee: Property::NoLeak, assumption, runs: 1, example: String::new() };
+    assert_eq!(limit.name(), "no-leak-assumes-a-client-that-dies-closes");
 }
 
 #[test]
