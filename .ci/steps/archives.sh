@@ -8,7 +8,7 @@ trap 'rm -rf "$scratch"' EXIT
 
 export RUSTFLAGS='' CARGO_TARGET_DIR=$PWD/target/plain CARGO_PROFILE_DEV_OPT_LEVEL=0 CARGO_PROFILE_DEV_DEBUG=false
 rm -rf target/plain/package
-cargo package --locked --no-verify --workspace --exclude locklab-speed --exclude locklab-conformance
+cargo package --locked --no-verify --workspace --exclude locklab-dev --exclude locklab-speed --exclude locklab-conformance
 git ls-files -z reports/examples/row-lock | tar --null --create --files-from - |
     tar --extract --strip-components 2 --directory "$scratch"
 sed --in-place 's|^locklab = .*|locklab = "*"|; $a [patch.crates-io]' "$scratch/row-lock/Cargo.toml"

@@ -8,7 +8,9 @@ trap 'rm -rf "$scratch"' EXIT
 
 export CARGO_TARGET_DIR=$PWD/target
 json=(--locked --message-format json-render-diagnostics)
-cargo clippy "${json[@]}" --workspace --lib --bins --examples --tests --benches --test '*' -- -D warnings > "$scratch/build.json"
+cargo clippy "${json[@]}" --workspace --all-targets -- -D warnings > "$scratch/build.json"
+# `--all-targets` omits the tests that `cargo test` skips.
+cargo clippy --locked --workspace --test '*' -- -D warnings
 (cd reports/examples/tokio && cargo fmt --check)
 (cd reports/examples/async && cargo fmt --check && cargo clippy --locked --workspace --all-targets -- -D warnings)
 (cd reports/tests/omnipaxos-lock && cargo fmt --check && cargo clippy --locked --all-targets -- -D warnings)
@@ -41,7 +43,8 @@ lint() (
 )
 
 # Cargo would check all of Locklab again for each of the other packages, so they use the workspace's metadata.
-use_crates build locklab locklab_protocols locklab_scenarios libfuzzer_sys nix serde serde_json tempfile toml
+use_crates build locklab locklab_{comparison,contract,core,formats,history,live,mutation_testing,scenarios,sim,text} \
+    libfuzzer_sys nix serde serde_json tempfile toml
 lint reports/examples/row-lock row_lock reports/examples/row-lock/{src/main,tests/*}.rs
 lint reports/fuzz locklab_fuzz reports/fuzz/fuzz_targets/*.rs
 

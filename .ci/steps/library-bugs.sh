@@ -50,7 +50,7 @@ expect 1 'its fault at request 2 instead of 1' replay "$finding" --option varian
 expect 0 'nearby cases pass too' replay "$finding" --option variant=ping
 
 # Accepting that bug does not hide another leak in the same call.
-echo '"stall, fault in acquire after SETNX" = "known"' > "$scratch/accepted.toml"
+echo '"stall, fault in acquire after SETNX, under crash or reset or error or partition or pause or delay" = "known"' > "$scratch/accepted.toml"
 expect 1 'in acquire after GETSET' test scenarios/library-bugs/teamlock --option variant=rewrite \
     --accept "$scratch/accepted.toml" --runs 50 --jobs 1 --time 10m --out "$scratch"
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Validates one profile against its running library. `cargo thorough validation -- --ignored` checks every profile against the recorded runs.
+# Validates one profile against its running library. `cargo thorough published_results -- --ignored` checks every profile against the recorded runs.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
@@ -13,13 +13,13 @@ if ! command -v redis-server > /dev/null || ! python3 -c 'import redis' 2> /dev/
     # shellcheck disable=SC1091
     . target/clients/activate
 fi
-"$locklab" validate redis-py --dir "$scratch/live" --scenarios 2 --seeds 1 --quiet
+"$locklab-dev" validate redis-py --dir "$scratch/live" --scenarios 2 --seeds 1 --quiet
 status=0
-"$locklab" validate redis-py --dir "$scratch/live" --recorded --set persist=always > /dev/null || status=$?
+"$locklab-dev" validate redis-py --dir "$scratch/live" --recorded --set persist=always > /dev/null || status=$?
 [ "$status" = 1 ] || { echo "a wrong profile did not fail the suite" >&2 && exit 1; }
 
 # The stored limits are those of the real library, and a known violation still occurs.
-"$locklab" validate redis-py --limits --dir "$scratch/limits" --quiet > "$scratch/limits.txt"
+"$locklab-dev" validate redis-py --limits --dir "$scratch/limits" --quiet > "$scratch/limits.txt"
 grep -q 'pause: .* pauses for 9' "$scratch/limits.txt"
 grep -q 'partition: no violation found' "$scratch/limits.txt"
 "$locklab" run redis-py-late-grant --adapter redis-py --option defaults=true --option plain=true --seed 2 > "$scratch/known.txt"

@@ -9,7 +9,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
 
-runs=${LIBRARY_RUNS:-$PWD/target/release/examples/library-runs}
+dev=${LOCKLAB_DEV:-$PWD/target/release/locklab-dev}
 seeds=${1:-5}
 libraries=("${@:2}")
 [ ${#libraries[@]} -gt 0 ] || libraries=(redis-py@redis)
@@ -21,7 +21,7 @@ if ! command -v redis-server > /dev/null || ! python3 -c 'import redis' 2> /dev/
     . target/clients/activate
 fi
 
-[ -n "${LIBRARY_RUNS:-}" ] || cargo build --locked --release --example library-runs
+[ -n "${LOCKLAB_DEV:-}" ] || cargo build --locked --release --bin locklab-dev
 
 scratch=$(mktemp -d)
 load=
@@ -30,7 +30,7 @@ mkdir "$scratch/idle" "$scratch/under-load"
 
 hashes() (
     cd "$scratch/$1"
-    "$runs" "$2" "$seeds" 2> warnings | cut --delimiter ' ' --fields 1-3 > hashes || { cat warnings; exit 1; }
+    "$dev" library-runs "$2" "$seeds" 2> warnings | cut --delimiter ' ' --fields 1-3 > hashes || { cat warnings; exit 1; }
     cat warnings
     # A run that never started would be perfectly repeatable, so the seeds must also differ from each other.
     [ "$(cut --delimiter ' ' --fields 3 hashes | sort --unique | wc --lines)" = "$seeds" ]

@@ -7,6 +7,6 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 [ -e target/clients/activate ] || reports/scripts/install-servers.sh redis-server -- redis
 # shellcheck disable=SC1091
 . target/clients/activate
-target/release/locklab real --against-model redis --runs 500
+target/release/locklab-dev against-model redis --runs 500
 target/release/locklab real redis-py --jobs 4
 reports/scripts/tutorial.sh

@@ -9,14 +9,14 @@
 //! actors keep nothing but a server; the model watches what nothing happens to, so that its observers
 //! know nothing that the actors do not. It has all of its disks, crashes and bounds on board all the same.
 
+use locklab_contract::contract::{Effect, Effects, Guarantee, Input, Node, Protocol};
+use locklab_contract::id::{Incarnation, NodeId, ServerId};
+use locklab_contract::model::{Bounds, ModelConfig};
 use locklab_models::LockModel;
-use locklab_protocols::contract::{Effect, Effects, Guarantee, Input, Node, Protocol};
-use locklab_protocols::id::{Incarnation, NodeId, ServerId};
 use locklab_protocols::locks;
 use locklab_protocols::locks::raft::message::RaftMessage;
 use locklab_protocols::locks::raft::models::RaftSize;
 use locklab_protocols::locks::raft::{Raft, RaftDisk, RaftServer, RaftTimer};
-use locklab_protocols::model::{Bounds, ModelConfig};
 use stateright::actor::{Actor, ActorModel, Id, Network, Out, model_timeout};
 use stateright::{Checker, Expectation, Model};
 use std::borrow::Cow;
@@ -124,7 +124,7 @@ fn configuration() -> ModelConfig<Raft> {
     };
     // A search stops as soon as nothing is left to find; this is never found, and costs nothing.
     let watch = vec![Guarantee::FencedWrites];
-    ModelConfig { bounds, watch, alike: Vec::new(), ..raft }
+    ModelConfig { bounds, watch, symmetric_nodes: Vec::new(), ..raft }
 }
 
 fn actors() -> ActorModel<ServerActor, ModelConfig<Raft>> {

@@ -7,11 +7,11 @@
 
 #![expect(clippy::disallowed_methods, reason = "a benchmark measures time")]
 
+use locklab_contract::contract::Erased;
+use locklab_contract::model::ModelConfig;
 use locklab_models::fencing::FencingModel;
 use locklab_models::{CheckOutcome, Limits, ModelCheck, Reductions};
-use locklab_protocols::contract::Erased;
 use locklab_protocols::locks::{raft, ttl, two_phase};
-use locklab_protocols::model::ModelConfig;
 use std::process::{Command, ExitCode};
 use std::time::{Duration, Instant};
 
@@ -68,7 +68,7 @@ fn cpu_time() -> Option<Duration> {
     Some(Duration::from_millis(ticks? * 10))
 }
 
-fn print_row(name: &str, (unique, generated): (usize, usize), start: Stopwatch, result: &str) {
+fn print_row(name: &str, unique: usize, generated: usize, start: Stopwatch, result: &str) {
     let (seconds, memory) = (start.elapsed().as_secs_f64(), peak_megabytes().unwrap_or_default());
     println!(
         "  {name:30}{unique:>10} states{generated:>11} steps{seconds:>7.1} s{memory:>6} MB  {result}"
@@ -76,7 +76,7 @@ fn print_row(name: &str, (unique, generated): (usize, usize), start: Stopwatch, 
 }
 
 /// Runs one search, and returns true if every guarantee holds and every goal is reached.
-fn search(model: &ModelConfig<Erased>, (name, reductions): (&str, Reductions)) -> bool {
+fn search(model: &ModelConfig<Erased>, name: &str, reductions: Reductions) -> bool {
     let seconds = std::env::var("SECONDS_PER_SEARCH").ok().and_then(|text| text.parse().ok());
     let time =
         seconds.filter(|_| reductions != Reductions::ALL).map_or(TIME_LIMIT, Duration::from_secs);
@@ -95,7 +95,7 @@ fn search(model: &ModelConfig<Erased>, (name, reductions): (&str, Reductions)) -
         (false, true) => "stopped",
         (false, false) => "FAILED",
     };
-    print_row(name, (report.unique, report.generated), start, result);
+    print_row(name, report.unique, report.generated, start, result);
     holds || is_stopped && reductions != Reductions::ALL
 }
 
@@ -121,7 +121,7 @@ fn theorem() -> bool {
         let holds = report.counterexample.is_none();
         let name = format!("{clients} clients, {stragglers} stragglers");
         let result = if holds { "exhausted" } else { "FAILED" };
-        print_row(&name, (report.unique, report.generated), start, result);
+        print_row(&name, report.unique, report.generated, start, result);
         holds
     })
 }
@@ -133,7 +133,8 @@ fn main() -> ExitCode {
     let mut named = models.iter().filter(|model| is_named(model.protocol()));
     let passed = match &names[..] {
         [flag, _, index] if flag == "--search" => {
-            named.all(|model| search(model, VARIANTS[index.parse::<usize>().expect("an index")]))
+            let (variant, reductions) = VARIANTS[index.parse::<usize>().expect("an index")];
+            named.all(|model| search(model, variant, reductions))
         }
         _ => {
             let failures = named.filter(|model| !compare(model)).count();

@@ -6,11 +6,13 @@ Usage: prove.py [--exhaustive] [ttl] [two-phase] [raft]
 A proof is a file in this directory, which continues its lock's `spec.smt2`. It defines `initial`,
 `step`, `issues`, and any number of `invariant.NAME` and `lemma.NAME`. Its assertions are its
 assumptions, and must have names. It includes `history.smt2`, which defines `theorem` as the premise
-of the fencing theorem. The file of the same name in `tests` continues it. These annotations direct
-the checks:
+of the fencing theorem. That history must have every grant of the specification's `grants`, whose
+arguments are the state after a step, optionally the request, and the token. The file of the same
+name in `tests` continues the proof. These annotations direct the checks:
 
   (set-info :include (FILE NAME ...))             another file, or only these definitions from it
   (set-info :prove (GOAL from FACT ...))          the next goal, and the invariants and lemmas it uses
+  (set-info :given (FACT ...))                    proved lemmas that every later goal uses
   (set-info :choice (FACT REASON))                a fact that needs no proof, because it only chooses
                                                   values for constants that nothing else constrains
   (set-info :execution (NAME STEP ...))           an execution that must be possible, as a formula per step
@@ -61,6 +63,22 @@ class Obligation:
     assertions: str
 
 
+def complete_history(specification: list[list[Term]]) -> list[Obligation]:
+    """Requires that the history has each grant of a step, however the proof defines `issues`."""
+    arities = [len(command[2]) for command in specification if command[1] == "grants"]
+    issued = {
+        3: "(forall ((r Request) (t Int)) (=> (grants after r t) (issues r t)))",
+        2: "(forall ((t Int)) (=> (grants after t) (exists ((r Request)) (issues r t))))",
+    }
+    if len(arities) != 1 or arities[0] not in issued:
+        raise ProofError("the specification must have `(grants State Request Int)` or `(grants State Int)`")
+    goals = {
+        "that `issues` has every grant of the specification": issued[arities[0]],
+        "that the history records `issues`": "(forall ((r Request) (t Int)) (=> (issues r t) (granted next r t)))",
+    }
+    return [Obligation(name, f"(assert advances) (assert (not {goal}))") for name, goal in goals.items()]
+
+
 class Proof:
     def __init__(self, lock: str) -> None:
         specification = HERE.parents[1] / "protocols/locks" / LOCKS[lock] / "spec.smt2"
@@ -72,6 +90,7 @@ class Proof:
         if any(command not in proof for command in load(HERE / "history.smt2")):
             raise ProofError("the proof does not include `history.smt2`")
         self.weakener = Weakener(rules)
+        self.complete_history = complete_history(rules)
         self.uses: dict[Obligation, list[str]] = {}
         commands = rules + proof + tests
         self.annotations = [command for command in commands if command[0] == "set-info"]
@@ -94,10 +113,16 @@ class Proof:
         yield Obligation("the theorem in the initial state", "(assert starts) (assert (not initial-theorem))")
         for name in invariants:
             yield Obligation(f"{name} in the initial state", f"(assert starts) (assert (not ({name} now)))")
+        yield from self.complete_history
         proved: list[str] = []
-        for goal, _, *used in self.annotated(":prove"):
+        given: list[Term] = []
+        for _, key, value in self.annotations:
+            given += value if key == ":given" else []
+            if key != ":prove" or isinstance(value, str):
+                continue
+            goal, _, *used = value
             name, facts = self.goal_named(goal), ["advances"]
-            for fact in [*map(self.goal_named, used), name]:
+            for fact in [*map(self.goal_named, [*given, *used]), name]:
                 if fact in invariants:
                     facts += [f"({fact} now)"] + [f"({fact} next)"] * (fact in proved)
                 elif fact in proved or fact in self.choices:
@@ -156,6 +181,17 @@ class Proof:
                 raise ProofError(f"the proof {'succeeds' if survives else 'fails'} without {name}")
         assumptions = f", or of the {len(self.assumptions)} assumptions" if self.assumptions else ""
         return f"the proof fails without any one of {len(needed)} of the {len(self.rules)} rules{assumptions}"
+
+    def check_partial_history(self) -> str:
+        """Tests that a history which stops at some token is noticed."""
+        complete, issues = self.commands, self.definitions["issues"]
+        partial: list[Term] = [*issues[:4], ["and", issues[4], ["<=", issues[2][-1][0], "1000"]]]
+        self.commands = [partial if command == issues else command for command in complete]
+        is_noticed = any(self.premises_used(it, {}) is None for it in self.complete_history)
+        self.commands = complete
+        if not is_noticed:
+            raise ProofError("the proof succeeds if its history leaves out large tokens")
+        return "the proof fails if its history leaves out large tokens"
 
     def is_valid(self, formula: Term, commands: Iterable[Term]) -> bool:
         query = [*map(show, commands), f"(assert (not {show(formula)})) (check-sat)"]
@@ -248,6 +284,7 @@ class Proof:
         yield self.check_induction()
         yield from (f"assumes that {name.strip('|')}" for name in [*self.assumptions, *self.choices.values()])
         yield self.check_removals()
+        yield self.check_partial_history()
         yield from self.check_listed_weakenings()
         yield self.check_generated_weakenings() if generate else "generated weakenings are skipped without --exhaustive"
         yield from self.check_executions()

@@ -14,10 +14,9 @@
 (declare-fun token (Outcome) Int)               ; with this token
 
 ; Some commands are configurations. Command 0, at index 0 of every log, is the first.
-(declare-fun is-later-change (Int) Bool)
 (declare-fun is-quorum (Int Servers) Bool)      ; these servers are a majority of the configuration
 (declare-fun is-near (Int Int) Bool)            ; two configurations differ by at most one server
-(define-fun is-change ((l Log) (i Index)) Bool (or (= i 0) (is-later-change (command-at l i))))
+(define-fun is-change ((l Log) (i Index)) Bool (or (= i 0) (is-configuration (command-at l i))))
 ; Entry k is the latest configuration up to entry n.
 (define-fun is-latest ((l Log) (k Index) (n Index)) Bool
   (and (<= 0 k n) (is-change l k)
@@ -60,7 +59,7 @@
          (let ((s (server now n)))
            (and (= (term s) 0) (= (voted-for s) nobody) (= (role s) follower) (= (commit s) 0)
                 (= (last (log s)) 0) (= (term-at (log s) 0) 0) (= (command-at (log s) 0) 0)
-                (= (source now n) 0))))
+                (= (voters s) (logged-voters s)) (= (source now n) 0))))
        (forall ((m Message)) (not (network now m)))
        (forall ((t Int)) (and (not (elected now t)) (= (top now t) 0)))
        (forall ((v Server) (t Int) (c Server)) (not (ballot now v t c)))
@@ -70,7 +69,7 @@
 (define-fun restarted ((s State)) Bool
   (and (or (= survivor after) (and (not synced) (= survivor before)))
        (= (term s) (term survivor)) (= (voted-for s) (voted-for survivor)) (= (log s) (log survivor))
-       (= (role s) follower) (<= 0 (commit s) (commit survivor))))
+       (= (role s) follower) (<= 0 (commit s) (commit survivor)) (= (voters s) (logged-voters s))))
 
 (define-fun leads ((t Int)) Bool (and (= (role after) leader) (= t (term after))))
 (define-fun wins ((t Int)) Bool (and (leads t) (not (was leader))))
@@ -156,20 +155,23 @@
                 :pattern ((is-quorum c p) (is-quorum d q))))
   :named |majorities of configurations that differ by at most one server intersect|))
 
+; The next three give the names in the rules for membership their meaning in terms of the log.
 (define-fun configuration () Int (command-at (log before) (changed-at before)))
 (assert (! (and (is-latest (log before) (changed-at before) (last (log before)))
-                (forall ((q Servers)) (! (= (is-majority q) (is-quorum configuration q)) :pattern ((is-majority q)))))
-  :named |a server counts majorities in the latest configuration of its log|))
+                (= (logged-voters before) (voters-of configuration)))
+  :named |the logged voters are those of the latest configuration in the log|))
 
-; The specification has these conditions for the step that proposes a change. The proof needs them
-; for the step that appends it.
-(assert (! (forall ((k Index))
-             (! (=> (and (creates (term after) k) (<= k (last (log after))) (is-change (log after) k))
-                    (and (was leader) (is-near configuration (command-at (log after) k))
-                         (is-latest (log after) (changed-at before) (- k 1))
-                         (<= (changed-at before) (commit before)) (has (log before) (commit before) (term after))))
-                :pattern ((command-at (log after) k))))
-  :named |a change that a leader appends still satisfies the rule for membership|))
+(assert (! (=> (= (voters before) (voters-of configuration))
+               (forall ((q Servers)) (! (= (is-majority q) (is-quorum configuration q)) :pattern ((is-majority q)))))
+  :named |a server counts majorities among its voters|))
+
+(define-fun differs ((v Server) (p Servers) (q Servers)) Bool (distinct (member v p) (member v q)))
+(define-fun differ-by-one ((p Servers) (q Servers)) Bool
+  (forall ((v Server) (w Server)) (=> (and (differs v p q) (differs w p q)) (= v w))))
+(assert (! (forall ((c Int))
+             (! (=> (differ-by-one (voters-of configuration) (voters-of c)) (is-near configuration c))
+                :pattern ((voters-of c))))
+  :named |configurations are near if their voters differ by at most one server|))
 
 (assert (! (forall ((k Log) (l Log) (i Index))
              (! (=> (and (< 0 i) (same-in k l 0 i)) (= (outcome k i) (outcome l i)))
@@ -181,6 +183,14 @@
 
 (assert (! (forall ((i Index)) (=> (grants-at i) (grants after (token-at i))))
   :named |the rule for tokens sees every grant|))
+
+; This does not use the definitions above, because it tests that they leave out no grant.
+(assert (! (forall ((t Index))
+             (=> (grants after t)
+                 (exists ((i Index))
+                   (and (not installs) (< (commit before) i) (<= i (commit after))
+                        (is-grant (outcome (log after) i)) (= (token (outcome (log after) i)) t)))))
+  :named |a step grants a lock only by applying an entry|))
 
 ; The rule for tokens sees only the set of a step's tokens. If the step applies one entry, this
 ; assumption is a tautology.

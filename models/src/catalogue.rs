@@ -2,4 +2,5 @@
 
 mod storage;
 
-pub use storage::{storage, storage_configs};
+pub use storage::storage;
+pub(crate) use storage::storage_configs;

@@ -12,10 +12,11 @@ use crate::reduction::Reductions;
 use crate::route::RouteStep;
 use crate::search::SearchProgress;
 use crate::story::StoryStep;
-use locklab_core::contract::{Guarantee, Protocol};
-use locklab_core::model::ModelConfig;
-use locklab_core::panics::is_panic;
-use locklab_core::spec::Goal;
+use locklab_contract::contract::{Guarantee, Protocol};
+use locklab_contract::goal::Goal;
+use locklab_contract::model::ModelConfig;
+use locklab_core::panics;
+use locklab_core::spec::ViolationCause;
 use pass::{Pass, Searcher};
 
 /// The limits of a check.
@@ -57,6 +58,8 @@ pub enum CheckOutcome {
     Broken {
         /// The monitor's reason.
         reason: String,
+        /// What revealed the violation.
+        cause: ViolationCause,
         /// A shortest counterexample.
         story: Vec<StoryStep>,
         /// The same counterexample, in a form that another host can replay.
@@ -64,6 +67,11 @@ pub enum CheckOutcome {
     },
     /// The search stopped before exploring all states.
     Stopped,
+    /// The search could not be carried out, for example because its prelude failed.
+    Failed {
+        /// What went wrong.
+        reason: String,
+    },
 }
 
 /// The results of a check.
@@ -106,12 +114,14 @@ pub(crate) fn check_with<P: Protocol>(
     let mut remaining = configuration.clone();
     let mut broken: Vec<(Guarantee, CheckOutcome)> = Vec::new();
     let pass = loop {
-        let mut pass = searcher.search(&remaining, reductions);
+        // The lock's own predicates run outside its nodes, and can panic on a state that is new to them.
+        let pass = panics::catch(|| searcher.search(&remaining, reductions));
+        let mut pass = pass.unwrap_or_else(|panic| Pass::failed(panic.reason("the search")));
         let Some(violation) = pass.broken.take() else { break pass };
         remaining.watch.retain(|other| *other != violation.0);
         // Another search would hit the same panic.
         let has_panicked =
-            matches!(&violation.1, CheckOutcome::Broken { reason, .. } if is_panic(reason));
+            matches!(violation.1, CheckOutcome::Broken { cause: ViolationCause::Panic, .. });
         broken.insert(0, violation);
         if has_panicked || remaining.watch.is_empty() || searcher.cancelled {
             break pass;

@@ -4,8 +4,8 @@ use crate::action::SystemAction;
 use crate::state::SystemState;
 use crate::state_space::StateSpace;
 use crate::timing::Timing;
-use locklab_core::contract::{Guarantee, Protocol};
-use locklab_core::spec::Goal;
+use locklab_contract::contract::{Guarantee, Protocol};
+use locklab_contract::goal::Goal;
 use stateright::{Model, Property};
 
 /// stateright takes function pointers, so each guarantee and each goal has its own function.

@@ -1,34 +1,34 @@
 //! Counts the steps that each bound pruned.
 
-use locklab_core::contract::Guarantee;
-use locklab_core::model::Bounds;
+use locklab_contract::contract::Guarantee;
+use locklab_contract::model::Bounds;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// A bound that can prune steps of a search.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Bound {
-    /// [`Bounds::acquires`](locklab_core::model::Bounds::acquires).
+    /// [`Bounds::acquires`](locklab_contract::model::Bounds::acquires).
     Acquires,
-    /// [`Bounds::retries`](locklab_core::model::Bounds::retries).
+    /// [`Bounds::retries`](locklab_contract::model::Bounds::retries).
     Retries,
-    /// [`Bounds::failures`](locklab_core::model::Bounds::failures).
+    /// [`Bounds::failures`](locklab_contract::model::Bounds::failures).
     Failures,
-    /// [`Bounds::expiries`](locklab_core::model::Bounds::expiries).
+    /// [`Bounds::expiries`](locklab_contract::model::Bounds::expiries).
     Expiries,
-    /// [`Bounds::server_timers`](locklab_core::model::Bounds::server_timers).
+    /// [`Bounds::server_timers`](locklab_contract::model::Bounds::server_timers).
     ServerTimers,
-    /// [`Bounds::link_room`](locklab_core::model::Bounds::link_room).
+    /// [`Bounds::link_room`](locklab_contract::model::Bounds::link_room).
     LinkRoom,
-    /// [`Bounds::in_flight`](locklab_core::model::Bounds::in_flight).
+    /// [`Bounds::in_flight`](locklab_contract::model::Bounds::in_flight).
     InFlight,
-    /// [`ModelConfig::constraint`](locklab_core::model::ModelConfig::constraint).
+    /// [`ModelConfig::constraint`](locklab_contract::model::ModelConfig::constraint).
     Constraint,
 }
 
 impl Bound {
     /// All bounds. Limits on the number of faults are not included: they define the modelled
     /// environment, and a run with fewer faults is still a complete run.
-    pub const ALL: [Self; 8] = [
+    pub(crate) const ALL: [Self; 8] = [
         Self::Acquires,
         Self::Retries,
         Self::Failures,
@@ -105,12 +105,12 @@ impl Cuts {
     }
 
     /// Returns the number of steps that a bound pruned.
-    pub fn of(&self, bound: Bound) -> u64 {
+    pub(crate) fn of(&self, bound: Bound) -> u64 {
         self.counts[bound as usize].load(Ordering::Relaxed)
     }
 
     /// Returns the bounds that pruned at least one step, with their counts.
-    pub fn reached(&self) -> Vec<(Bound, u64)> {
+    pub(crate) fn reached(&self) -> Vec<(Bound, u64)> {
         let all = Bound::ALL.into_iter().map(|bound| (bound, self.of(bound)));
         all.filter(|(_, cuts)| *cuts > 0).collect()
     }

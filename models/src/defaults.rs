@@ -6,15 +6,18 @@ mod swarm;
 
 pub use swarm::combined_models;
 
-use crate::state::MOST_NODES;
+use crate::state::MAX_NODES;
 use crate::walk::{WalkLimits, WalkReport, beyond, is_unbounded, walk};
-use locklab_core::contract::{Assumption, Erased, Guarantee, Promise, Protocol};
-use locklab_core::family::Description;
-use locklab_core::model::{CrashingNodes, ModelConfig, ModelSize};
-use locklab_core::stable_hash::StableHasher;
+use locklab_contract::contract::{Assumption, Erased, Guarantee, Promise, Protocol};
+use locklab_contract::family::Description;
+use locklab_contract::model::{CrashingNodes, ModelConfig, ModelSize};
+use locklab_contract::stable_hash::StableHasher;
 
 /// The largest number of faults in a derived model.
 const MAX_FAULTS: u8 = 8;
+
+/// The number of states of a derived model from which a minority of the servers stays down.
+const MINORITY_STARTS: usize = 1_000;
 
 /// The number of servers in the walks of a lock whose size is configurable.
 const MORE_SERVERS: usize = 5;
@@ -29,11 +32,15 @@ pub fn derived_models(lock: &Description, size: ModelSize) -> Vec<ModelConfig<Er
     }
     let built = lock.build.and_then(|build| build(lock, &Default::default(), size.servers).ok());
     let fits = |it: &Erased| {
-        it.servers() + size.clients() < MOST_NODES && size.servers.is_none_or(|n| n == it.servers())
+        it.servers() + size.clients() < MAX_NODES && size.servers.is_none_or(|n| n == it.servers())
     };
     let Some(protocol) = built.filter(fits) else { return Vec::new() };
-    let protocol = protocol.checking_steps().skipping_idle_ticks();
-    let up_to = |faults| ModelConfig::up_to_faults(protocol.clone(), size.clients(), faults);
+    let protocol = protocol.checking_steps();
+    let up_to = |faults| ModelConfig {
+        skips_idle_ticks: true,
+        minority_starts: MINORITY_STARTS,
+        ..ModelConfig::up_to_faults(protocol.clone(), size.clients(), faults)
+    };
     let start = election::start_of(&up_to(1)).unwrap_or_default();
     let config = |faults| {
         let config = ModelConfig { prelude: start.prelude.clone(), ..up_to(faults) };
@@ -77,7 +84,7 @@ pub fn walk_models(lock: &Description, size: ModelSize) -> Vec<ModelConfig<Erase
     if lock.chooses_servers && size == ModelSize::default() {
         let larger = of_size(ModelSize { servers: Some(MORE_SERVERS), ..size });
         models.extend(
-            larger.filter(|it| it.setting.protocol.servers() + it.setting.clients < MOST_NODES),
+            larger.filter(|it| it.setting.protocol.servers() + it.setting.clients < MAX_NODES),
         );
     }
     let widened = |model: &ModelConfig<Erased>| {
@@ -101,7 +108,7 @@ pub fn walk_steps(
     // Each combination of settings gets only a few walks, which must not all have the same weights.
     let combination = (model.setting.protocol.servers(), &model.servers);
     let seed = if is_unbounded(&model.bounds) { StableHasher::hash_of(&combination) } else { 1 };
-    let limits = WalkLimits { seed, most: steps, longest: WALK_STEPS };
+    let limits = WalkLimits { seed, max: steps, longest: WALK_STEPS };
     let more: &mut dyn FnMut(&WalkReport) -> bool =
         &mut |so_far| so_far.moves < steps && go_on(so_far);
     walk(model, limits, more)

@@ -12,14 +12,15 @@ use crate::cuts::Bound;
 use crate::interner::{Cache, Interner, NumberMap};
 use crate::node::{LocalState, LocalTransition, NetworkMessage, NodeInput, StepEnd, Stepper};
 use crate::observer::{GoalSet, ObserverState};
+use crate::recovery::TimerDurations;
 use crate::reduction::partial_order;
-use crate::state::{InFlightMessage, MOST_NODES, NEVER};
+use crate::state::{InFlightMessage, MAX_NODES, NEVER};
 use crate::symmetry::Symmetry;
 use crate::timing::{AllowedMoves, Timing};
-use locklab_core::contract::{Event, Guarantee, LockEvent, Protocol};
-use locklab_core::id::NodeId;
-use locklab_core::model::ModelConfig;
-use locklab_core::system::TimerOf;
+use locklab_contract::contract::{Event, Guarantee, LockEvent, Protocol};
+use locklab_contract::id::NodeId;
+use locklab_contract::model::ModelConfig;
+use locklab_contract::system::TimerOf;
 use observations::ObservationKey;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -88,6 +89,8 @@ pub(crate) struct Expander<P: Protocol, T: Timing<P>> {
     without_storage: bool,
     pub(crate) locals: Interner<LocalState<P, T::Clock>>,
     timers: Interner<TimerOf<P>>,
+    /// Empty unless `progress` is checked.
+    pub(crate) durations: TimerDurations<P>,
     messages: Interner<NetworkMessage<P>>,
     /// The link of each message.
     links: NumberMap,
@@ -98,7 +101,7 @@ pub(crate) struct Expander<P: Protocol, T: Timing<P>> {
     choices: Interner<Vec<u32>>,
     readinesses: Interner<Readiness>,
     /// The states of all servers except the one that takes the step.
-    server_states: Interner<[u32; MOST_NODES]>,
+    server_states: Interner<[u32; MAX_NODES]>,
     pub(crate) observers: Interner<ObserverState>,
     readiness_of: Cache<u32, u32>,
     steps: Cache<u64, u32>,
@@ -130,6 +133,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
             without_storage,
             locals: Interner::default(),
             timers: Interner::default(),
+            durations: TimerDurations::new(),
             messages: Interner::default(),
             links: NumberMap::default(),
             events: Interner::default(),
@@ -149,18 +153,6 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         expander
     }
 
-    /// Describes the number of interned components of each kind.
-    pub(crate) fn sizes(&self) -> String {
-        format!(
-            "{} node states, {} messages, {} timers, {} kinds of steps, {} observers' views",
-            self.locals.len(),
-            self.messages.len(),
-            self.timers.len(),
-            self.transitions.len(),
-            self.observers.len()
-        )
-    }
-
     /// Returns true if message or timer IDs are about to run out, as happens for a lock with an
     /// unbounded counter.
     pub(crate) fn is_nearly_full(&self) -> bool {
@@ -172,6 +164,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
             config: &self.config,
             timing: &self.timing,
             without_storage: self.without_storage,
+            durations: self.config.watch.contains(&Guarantee::Progress).then_some(&self.durations),
         }
     }
 
@@ -248,9 +241,9 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
                 let key = if may_crash { key } else { key | WITHOUT_CRASH };
                 self.steps.get_or_compute(key, || self.pruned_choice(slot, local, cause, may_crash))
             }
-            Some(symmetry) => self
-                .steps
-                .get_or_compute(key, || self.paired_choice(symmetry, (slot, local, cause))),
+            Some(symmetry) => {
+                self.steps.get_or_compute(key, || self.paired_choice(symmetry, slot, local, cause))
+            }
         };
         self.choices.get(choice)
     }

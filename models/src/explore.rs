@@ -9,11 +9,10 @@ use crate::search::shortest;
 use crate::state::{MessageSlot, SystemState};
 use crate::state_space::LockModel;
 use crate::story::{StoryStep, short, words};
-use locklab_core::contract::{Erased, Guarantee, Protocol, Role};
-use locklab_core::id::{NodeId, ServerId};
-use locklab_core::model::ModelConfig;
+use locklab_contract::contract::{Erased, Guarantee, Protocol, Role};
+use locklab_contract::id::{NodeId, ServerId};
+use locklab_contract::model::ModelConfig;
 use locklab_core::spec::Verdict;
-use locklab_core::system::System;
 
 /// The maximum width of a folded line.
 const WIDTH: usize = 90;
@@ -58,7 +57,7 @@ pub struct ExploredState {
 impl Explorer {
     pub(crate) fn new(configuration: &ModelConfig<Erased>) -> Self {
         // The user must see symmetric nodes as distinct.
-        let plain = ModelConfig { alike: Vec::new(), ..configuration.clone() };
+        let plain = ModelConfig { symmetric_nodes: Vec::new(), ..configuration.clone() };
         Self { model: LockModel::new(plain), searched: configuration.clone() }
     }
 
@@ -73,7 +72,7 @@ impl Explorer {
         let mut state = self.model.started();
         let first_leaders = self.leaders(&state);
         let mut steps = Vec::new();
-        for action in self.model.prelude() {
+        for &action in self.model.prelude() {
             let (step, after) = self.step(&state, action)?;
             steps.push(step);
             state = after;
@@ -94,20 +93,20 @@ impl Explorer {
     }
 
     /// Returns a shortest path to a violation of this guarantee, within the given number of states.
-    pub fn way_to_break(&self, guarantee: Guarantee, most: usize) -> Option<Vec<usize>> {
+    pub fn path_to_violation(&self, guarantee: Guarantee, max: usize) -> Option<Vec<usize>> {
         let other = ModelConfig { watch: vec![guarantee], ..self.searched.clone() };
         let other = LockModel::new(other);
-        let (_, way) = shortest(&other, most).broken?;
+        let (_, path) = shortest(&other, max).broken?;
         // Each model numbers its actions differently, so steps are matched by their effects.
         let (mut there, mut here) = (other.plain_begin(), self.model.plain_begin());
         let mut choices = Vec::new();
-        for action in other.plain_way(&way).0 {
+        for action in other.concrete_path(&path).0 {
             let after = other.plain_successor(&there, action)?.state;
-            let wanted = (other.tell_step(&there, action), in_words(&other, &after));
+            let wanted = (other.describe_step(&there, action), in_words(&other, &after));
             let is_same = |one: &SystemAction| {
                 let next = self.model.plain_successor(&here, *one).map(|next| next.state);
                 next.is_some_and(|next| {
-                    (self.model.tell_step(&here, *one), in_words(&self.model, &next)) == wanted
+                    (self.model.describe_step(&here, *one), in_words(&self.model, &next)) == wanted
                 })
             };
             let moves = self.moves(&here);
@@ -132,7 +131,7 @@ impl Explorer {
         state: &SystemState,
         action: SystemAction,
     ) -> Option<(ExploredStep, SystemState)> {
-        let story = self.model.tell_step(state, action);
+        let story = self.model.describe_step(state, action);
         let after = self.model.plain_successor(state, action)?.state;
         let known = self.model.broken(state);
         let new = self.model.broken(&after).iter().filter(|guarantee| !known.contains(guarantee));
@@ -146,11 +145,7 @@ impl Explorer {
 
     fn leaders(&self, state: &SystemState) -> Vec<ServerId> {
         let setting = &self.model.configuration().setting;
-        let mut system = System::new(setting);
-        for (slot, node) in self.nodes().iter().enumerate() {
-            system.put(*node, self.model.expander().locals.get(state.nodes[slot]).part.clone());
-        }
-        setting.protocol.in_role(Role::Leader, system.servers())
+        setting.protocol.in_role(Role::Leader, self.model.system(state).servers())
     }
 
     fn describe_node(&self, state: &SystemState, slot: usize) -> String {
@@ -270,18 +265,18 @@ mod tests {
     #[test]
     fn exploration_continues_past_a_violation() {
         let explorer = naive();
-        let mut way = explorer
-            .way_to_break(Guarantee::MutualExclusion, 100_000)
+        let mut path = explorer
+            .path_to_violation(Guarantee::MutualExclusion, 100_000)
             .expect("a lease that nobody renews runs out");
-        let broken = explorer.look(&way).expect("it can happen");
+        let broken = explorer.look(&path).expect("it can happen");
         let breaks = &broken.steps.last().expect("some step breaks it").breaks;
         assert_eq!(breaks[0].0, Guarantee::MutualExclusion);
         assert!(broken.steps.iter().rev().skip(1).all(|step| step.breaks.is_empty()));
         assert!(!broken.next.is_empty());
-        way.push(0);
-        let beyond = explorer.look(&way).expect("it goes on");
-        assert_eq!(beyond.steps.len(), way.len());
+        path.push(0);
+        let beyond = explorer.look(&path).expect("it goes on");
+        assert_eq!(beyond.steps.len(), path.len());
         assert!(beyond.steps.last().is_some_and(|step| step.breaks.is_empty()), "told once");
-        assert_eq!(explorer.way_to_break(Guarantee::GrantExclusion, 100_000), None);
+        assert_eq!(explorer.path_to_violation(Guarantee::GrantExclusion, 100_000), None);
     }
 }

@@ -33,8 +33,8 @@
 //! assert!(model.without(Premise::FencedReads).check().counterexample.is_some());
 //! ```
 //!
-//! [`Application`]: locklab_core::application::Application
-//! [`Storage`]: locklab_core::storage::Storage
+//! [`Application`]: locklab_contract::application::Application
+//! [`Storage`]: locklab_contract::storage::Storage
 
 mod client;
 mod state;
@@ -44,6 +44,7 @@ mod view;
 pub use state::{Abstraction, FencingAction, FencingState, GrantRecord};
 
 use stateright::{Checker, Model, Property};
+use std::sync::LazyLock;
 
 /// The name of the checked property.
 const PROPERTY: &str = "no-lost-update";
@@ -142,6 +143,16 @@ impl FencingModel {
             counterexample: checker.discovery(PROPERTY).map(|path| story::of(&path.into_vec())),
         }
     }
+}
+
+/// Returns a small instance of the theorem, and its result for this build's storage and application.
+/// Every lock's results about fenced data depend on it.
+pub fn storage_check() -> &'static (FencingModel, FencingReport) {
+    static CHECKED: LazyLock<(FencingModel, FencingReport)> = LazyLock::new(|| {
+        let model = FencingModel::new(2, 1);
+        (model, model.check())
+    });
+    &CHECKED
 }
 
 impl Model for FencingModel {

@@ -13,10 +13,10 @@ use crate::node::StepEnd;
 use crate::route::{CrashPoint, RouteCause};
 use crate::state::{InFlightMessage, MessageSlot, SystemState};
 use crate::state_space::LockModel;
-use locklab_core::contract::{Erased, Event};
-use locklab_core::id::NodeId;
-use locklab_core::model::{MOST_IN_FLIGHT, ModelConfig};
-use locklab_core::text::UsageError;
+use locklab_contract::contract::{Erased, Event};
+use locklab_contract::id::NodeId;
+use locklab_contract::model::{MAX_IN_FLIGHT, ModelConfig};
+use locklab_contract::text::UsageError;
 
 /// A step of a trace, as a host observed it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -60,7 +60,7 @@ impl TraceValidator {
     pub fn has_room_for(&self, step: &TraceStep) -> bool {
         let taken = matches!(step.cause, RouteCause::Delivered { again: false, .. });
         let more = (step.sent.len() + step.closed.len()).saturating_sub(usize::from(taken));
-        self.states.iter().any(|state| state.in_flight().len() + more <= MOST_IN_FLIGHT)
+        self.states.iter().any(|state| state.in_flight().len() + more <= MAX_IN_FLIGHT)
     }
 
     /// Takes a step.
@@ -88,7 +88,7 @@ impl TraceValidator {
     ///
     /// Fails if there is no such message.
     pub fn lose(&mut self, from: NodeId, to: NodeId, message: &str) -> Result<(), UsageError> {
-        let lost = |state: &SystemState| self.model.without(state, (from, to, message));
+        let lost = |state: &SystemState| self.model.without(state, from, to, message);
         let next: Vec<SystemState> = self.states.iter().filter_map(lost).collect();
         if next.is_empty() {
             return Err(format!("{message} from {from} to {to} is not in flight").into());
@@ -141,7 +141,9 @@ impl LockModel<Erased> {
     fn flight(
         &self,
         state: &SystemState,
-        (from, to, text): (NodeId, NodeId, &str),
+        from: NodeId,
+        to: NodeId,
+        text: &str,
     ) -> Option<InFlightMessage> {
         let mut flights = state.in_flight().iter().map(|slot| slot.unpack());
         flights.find(|flight| {
@@ -150,8 +152,14 @@ impl LockModel<Erased> {
         })
     }
 
-    fn without(&self, state: &SystemState, message: (NodeId, NodeId, &str)) -> Option<SystemState> {
-        let flight = self.flight(state, message)?;
+    fn without(
+        &self,
+        state: &SystemState,
+        from: NodeId,
+        to: NodeId,
+        text: &str,
+    ) -> Option<SystemState> {
+        let flight = self.flight(state, from, to, text)?;
         Some(self.plain_successor(state, SystemAction::Drop(flight))?.state)
     }
 
@@ -162,7 +170,7 @@ impl LockModel<Erased> {
             RouteCause::Started => Some(StepCause::Start),
             RouteCause::Died => step.crash.map(|crash| StepCause::Crash { power: crash.power }),
             RouteCause::Delivered { from, message, .. } => {
-                self.flight(state, (*from, step.node, message)).map(StepCause::Message)
+                self.flight(state, *from, step.node, message).map(StepCause::Message)
             }
             RouteCause::Fired { timer } => {
                 let readiness = self.expander().readiness(state.nodes[slot]);
@@ -196,7 +204,7 @@ impl LockModel<Erased> {
                 let action = SystemAction::Step { node: slot as u8, cause, transition, keep };
                 let Some(mut next) = self.plain_successor(state, action) else { continue };
                 for (to, message) in unsent {
-                    let lost = self.without(&next.state, (step.node, *to, message));
+                    let lost = self.without(&next.state, step.node, *to, message);
                     next.state = lost.expect("it was sent in this step");
                 }
                 match (end, crash) {
@@ -221,7 +229,7 @@ impl LockModel<Erased> {
                     Some(*state)
                 }
                 RouteCause::Delivered { from, message, .. } => {
-                    self.without(state, (*from, step.node, message))
+                    self.without(state, *from, step.node, message)
                 }
                 RouteCause::Started | RouteCause::Died => None,
             };

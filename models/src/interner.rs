@@ -8,7 +8,7 @@
 //! removed, and reads take no lock.
 
 use hashbrown::HashTable;
-use locklab_core::stable_hash::StableHasher;
+use locklab_contract::stable_hash::StableHasher;
 use std::hash::Hash;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};

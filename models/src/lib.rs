@@ -1,12 +1,12 @@
 //! The model checker: explores every interleaving of a lock, within bounds.
 //!
-//! It runs the same nodes, [`System`](locklab_core::system::System) and monitors as the simulator.
+//! It runs the same nodes, [`System`](locklab_contract::system::System) and monitors as the simulator.
 //! Where the simulator makes a random choice, the model checker tries each option: which message
 //! arrives next, which timer fires, and where a process crashes.
 //!
 //! ```
 //! use locklab_models::{CheckOutcome, Limits, ModelCheck};
-//! use locklab_core::contract::{Fencing, Guarantee};
+//! use locklab_contract::contract::{Fencing, Guarantee};
 //! use locklab_protocols::locks::ttl::models::ttl;
 //!
 //! let limits = Limits { threads: 1, breadth: 100_000, states: 1_000_000 };
@@ -48,11 +48,11 @@
 //! [`fencing`] states the theorem that makes a lock with increasing tokens safe, and checks it for
 //! an unlimited number of acquisitions.
 //!
-//! [`Bounds`]: locklab_core::model::Bounds
-//! [`StateConstraint`]: locklab_core::model::StateConstraint
-//! [`ModelConfig`]: locklab_core::model::ModelConfig
-//! [`Landmark`]: locklab_core::model::Landmark
-//! [`Prelude`]: locklab_core::model::Prelude
+//! [`Bounds`]: locklab_contract::model::Bounds
+//! [`StateConstraint`]: locklab_contract::model::StateConstraint
+//! [`ModelConfig`]: locklab_contract::model::ModelConfig
+//! [`Landmark`]: locklab_contract::model::Landmark
+//! [`Prelude`]: locklab_contract::model::Prelude
 //!
 //! # Omitted steps
 //!
@@ -69,7 +69,6 @@ pub mod catalogue;
 mod check;
 mod checked;
 mod cuts;
-#[doc(hidden)]
 pub mod defaults;
 mod expander;
 mod explore;
@@ -89,6 +88,7 @@ mod state_space;
 mod storage_only;
 mod story;
 mod symmetry;
+mod three_clients;
 pub mod timed;
 mod timing;
 mod walk;
@@ -101,10 +101,10 @@ pub use follow::{TraceStep, TraceValidator};
 pub use model_check::{CheckedSystem, ModelCheck, model_checks};
 pub use reduction::Reductions;
 pub use route::{CrashPoint, RouteCause, RouteEffect, RouteStep};
-pub use search::{SearchProgress, SearchResult, shortest, shortest_while};
-pub use state::{InFlightMessage, MOST_NODES, MessageSlot, SystemState};
+pub use search::{SearchProgress, SearchResult, shortest};
+pub use state::{InFlightMessage, MAX_NODES, MessageSlot, SystemState};
 pub use state_space::{LockModel, StateSpace};
 pub use storage_only::{ArbitraryClient, StorageOnlyProtocol};
-pub use story::{StepKind, StoryStep, tell};
+pub use story::{StepKind, StoryStep, story_of};
 pub use timing::{Timing, Untimed};
 pub use walk::{WalkLimits, WalkReport, WalkViolation, beyond, walk};

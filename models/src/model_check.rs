@@ -4,18 +4,17 @@
 //! per lock. This slows down only the first computation of each step; everything else operates on
 //! interned numbers.
 
-use crate::catalogue;
 use crate::check::{CheckReport, Limits, check_with};
 use crate::defaults::derived_models;
 use crate::explore::Explorer;
-use crate::one_client;
 use crate::reduction::Reductions;
 use crate::search::SearchProgress;
 use crate::walk::{WalkLimits, WalkReport, beyond, is_unbounded, walk};
-use locklab_core::application::Workload;
-use locklab_core::contract::{Erased, Fencing, Guarantee, Protocol};
-use locklab_core::family::{Description, of_families};
-use locklab_core::model::{Bounds, CrashingNodes, ModelConfig, ModelSize};
+use crate::{catalogue, one_client, three_clients};
+use locklab_contract::application::Workload;
+use locklab_contract::contract::{Erased, Fencing, Guarantee, Protocol};
+use locklab_contract::family::{Description, of_families};
+use locklab_contract::model::{Bounds, CrashingNodes, ModelConfig, ModelSize};
 use std::fmt::Debug;
 
 /// A type-erased model configuration.
@@ -88,6 +87,8 @@ pub struct CheckedSystem<'a> {
     pub workload: &'a Workload,
     /// The tokens that the storage checks.
     pub fencing: Fencing,
+    /// Whether a server that loses power also loses its whole disk.
+    pub loses_disks: bool,
 }
 
 fn some(number: usize, what: &str) -> String {
@@ -181,6 +182,7 @@ impl ModelCheck for ModelConfig<Erased> {
             clients: self.setting.clients,
             workload: &self.setting.workload,
             fencing: self.setting.fencing,
+            loses_disks: self.loses_disks,
         }
     }
 
@@ -224,7 +226,7 @@ fn boxed(config: ModelConfig<Erased>) -> Box<dyn ModelCheck> {
 
 /// Returns the default checks: the configurations of these locks and of the storage alone. If a
 /// number of servers is given, single-server protocols are skipped. Unless a number of clients is
-/// given, deeper configurations with one client are derived from those that limit the faults. A
+/// given, configurations with one client and with three are derived from those that limit the faults. A
 /// lock without configurations gets one with one fault.
 pub fn model_checks(locks: &[Description], size: ModelSize) -> Vec<Box<dyn ModelCheck>> {
     let is_there = |config: &ModelConfig<Erased>| {
@@ -233,7 +235,8 @@ pub fn model_checks(locks: &[Description], size: ModelSize) -> Vec<Box<dyn Model
     let of_family = |lock: &Description| {
         let mut configs = (lock.models)(size);
         if size.clients.is_none() {
-            configs.extend(one_client::derive(&configs));
+            configs
+                .extend([one_client::derive(&configs), three_clients::derive(&configs)].concat());
         }
         configs
     };

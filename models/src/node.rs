@@ -7,15 +7,16 @@ mod timers;
 pub(crate) use execution::Execution;
 
 use crate::cuts::Bound;
+use crate::recovery::TimerDurations;
 use crate::timing::{TimerContext, Timing};
 use cost::{is_fault, spends};
-use locklab_core::contract::{
+use locklab_contract::contract::{
     Effect, Event, HostEvent, Input, LeaseEvent, Node, Protocol, WorkEvent,
 };
-use locklab_core::id::NodeId;
-use locklab_core::model::ModelConfig;
+use locklab_contract::id::NodeId;
+use locklab_contract::model::ModelConfig;
+use locklab_contract::system::{NodeMachine, PacketOf, System, SystemEffect, TimerOf};
 use locklab_core::panics;
-use locklab_core::system::{NodeMachine, PacketOf, System, SystemEffect, TimerOf};
 use timers::TimerSet;
 
 /// The state of a node, including the state that a host keeps for it.
@@ -136,6 +137,8 @@ pub(crate) struct Stepper<'a, P: Protocol, T> {
     pub(crate) timing: &'a T,
     /// See `reduction::storage`.
     pub(crate) without_storage: bool,
+    /// Where the durations of timers are recorded, if they are needed.
+    pub(crate) durations: Option<&'a TimerDurations<P>>,
 }
 
 impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
@@ -212,6 +215,12 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
         };
         let mut transitions = Vec::new();
         for execution in self.executions(node, &begun.state.part, machine_input) {
+            for effect in &execution.effects {
+                if let (Effect::Arm { timer, when, .. }, Some(durations)) = (effect, self.durations)
+                {
+                    durations.note(timer, *when);
+                }
+            }
             transitions.push(self.transition(&begun, &execution, StepEnd::Whole));
             if may_crash {
                 self.torn(&begun, &execution, &mut transitions);
@@ -304,8 +313,7 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
     ) -> LocalState<P, T::Clock> {
         let mut system = self.system(node, &local.part);
         system.crash(node);
-        let loses_disk =
-            matches!(node, NodeId::Server(_)) && self.config.setting.protocol.loses_disks();
+        let loses_disk = matches!(node, NodeId::Server(_)) && self.config.loses_disks;
         if power && loses_disk {
             system.wipe(node);
         } else if power {

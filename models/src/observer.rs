@@ -6,13 +6,14 @@ mod leases;
 pub(crate) use calls::PendingCalls;
 
 use leases::UnexpiredHolders;
-use locklab_core::account::Account;
-use locklab_core::contract::{
+use locklab_contract::account::Account;
+use locklab_contract::contract::{
     Event, Guarantee, HostEvent, LeaseEvent, Observation, Protocol, Servers,
 };
-use locklab_core::id::NodeId;
-use locklab_core::spec::{Goal, Goals, MonitorSettings, Monitors, Verdict};
-use locklab_core::time::Time;
+use locklab_contract::goal::Goal;
+use locklab_contract::id::NodeId;
+use locklab_contract::time::Time;
+use locklab_core::spec::{Goals, MonitorSettings, Monitors, Verdict};
 use std::time::Duration;
 
 /// The time of every event, so that states do not differ by time. Monitors omit it from reasons.
@@ -97,7 +98,7 @@ impl ObserverState {
     /// Returns the verdict on a guarantee so far. A violation of `progress` is not visible here.
     pub(crate) fn verdict(&self, guarantee: Guarantee) -> Verdict {
         if let (Guarantee::Agreement, Some(reason)) = (guarantee, &self.panic) {
-            return Verdict::broken(NOW, &**reason);
+            return Verdict::panicked(NOW, &**reason);
         }
         let idle = |reason: &str| Verdict::NotExercised { reason: reason.to_owned() };
         match (guarantee, &self.holders) {
@@ -170,7 +171,7 @@ impl ObserverState {
                     events[position..].contains(&expiry)
                 };
                 let collect = &mut |change| changes.push(change);
-                self.account.hear(&(protocol, during), *lease, &expired, collect);
+                self.account.on_lease_event(&(protocol, during), *lease, &expired, collect);
                 changes.into_iter().for_each(|change| report(self, change));
             }
         }

@@ -4,9 +4,9 @@
 //! few faults. Some bugs need no contention but a longer history: a reply from three rounds ago, or
 //! a request that takes effect after its cancellation. One client makes these affordable.
 
-use locklab_core::contract::{Erased, Guarantee, Protocol};
-use locklab_core::model::ModelConfig;
-use locklab_core::spec::Goal;
+use locklab_contract::contract::{Erased, Guarantee, Protocol};
+use locklab_contract::goal::Goal;
+use locklab_contract::model::ModelConfig;
 
 /// The number of additional faults in a run with one acquire and no crashes.
 const EXTRA_FAULTS: u8 = 3;
@@ -69,6 +69,6 @@ fn alone(base: &ModelConfig<Erased>, guarantees: &[Guarantee]) -> ModelConfig<Er
     config.watch.retain(|guarantee| guarantees.contains(guarantee));
     config.goals = vec![Goal::Granted];
     config.landmarks.clear();
-    config.alike.clear();
+    config.symmetric_nodes.clear();
     config
 }

@@ -24,8 +24,8 @@ pub(crate) mod dead_messages;
 pub(crate) mod partial_order;
 pub(crate) mod storage;
 
-use locklab_core::contract::{Guarantee, Protocol};
-use locklab_core::model::{MOST_IN_FLIGHT, ModelConfig};
+use locklab_contract::contract::{Guarantee, Protocol};
+use locklab_contract::model::{MAX_IN_FLIGHT, ModelConfig};
 use std::fmt;
 
 /// The reductions that a search may use. The default is all of them.
@@ -79,9 +79,9 @@ impl Reductions {
         // Liveness is a property of every state, so none may be skipped or altered.
         let safety = !config.watch.contains(&Guarantee::Progress);
         // A tight limit makes all steps compete for room, and is often all that bounds a search.
-        let roomy = usize::from(bounds.in_flight) >= MOST_IN_FLIGHT;
+        let roomy = usize::from(bounds.in_flight) >= MAX_IN_FLIGHT;
         let asynchronous = bounds.delays.is_none();
-        let has_groups = config.alike.iter().any(|group| group.len() > 1);
+        let has_groups = config.symmetric_nodes.iter().any(|group| group.len() > 1);
         Self {
             symmetry: self.symmetry && has_groups && asynchronous && safety,
             storage: self.storage && roomy && storage::applies(config),

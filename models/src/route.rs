@@ -7,10 +7,10 @@ use crate::action::{StepCause, SystemAction};
 use crate::node::{Execution, NodeInput, StepEnd, Stepper};
 use crate::state_space::StateSpace;
 use crate::timing::Timing;
-use locklab_core::contract::{Clock, Effect, Input, Protocol, TimerExpiry};
-use locklab_core::id::NodeId;
+use locklab_contract::contract::{Clock, Effect, Input, Protocol, TimerExpiry};
+use locklab_contract::id::NodeId;
+use locklab_contract::system::{NodeMachine, SystemEffect};
 use locklab_core::panics;
-use locklab_core::system::{NodeMachine, SystemEffect};
 
 /// One step on a route.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -98,13 +98,13 @@ pub struct CrashPoint {
 /// If an action is not enabled in its state.
 pub(crate) fn route<P: Protocol, T: Timing<P>>(
     model: &StateSpace<P, T>,
-    way: &[SystemAction],
+    path: &[SystemAction],
 ) -> Vec<RouteStep> {
     let stepper = model.expander().stepper();
     let mut steps: Vec<RouteStep> =
         model.nodes().iter().map(|node| started(&stepper, *node)).collect();
     let mut state = model.started();
-    for action in model.told(way) {
+    for action in model.with_prelude(path) {
         if let SystemAction::Step { node, cause, transition, keep } = action
             && let Some(route_cause) = model.route_cause(cause, keep)
         {
@@ -118,7 +118,7 @@ pub(crate) fn route<P: Protocol, T: Timing<P>>(
                 Vec::new()
             } else {
                 let input = model.expander().input(cause);
-                effects(&stepper, node, part, &input, (during, transition.end))
+                effects(&stepper, node, part, &input, during, transition.end)
             };
             let closed = &transition.sent[transition.sent.len() - usize::from(transition.closed)..];
             effects.extend(closed.iter().map(|message| {
@@ -186,7 +186,8 @@ fn effects<P: Protocol, T: Timing<P>>(
     node: NodeId,
     part: &NodeMachine<P>,
     input: &NodeInput<P>,
-    (after, end): (&NodeMachine<P>, StepEnd),
+    after: &NodeMachine<P>,
+    end: StepEnd,
 ) -> Vec<RouteEffect> {
     let fits = |execution: &Execution<P>| {
         let last = match end {

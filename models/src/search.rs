@@ -15,9 +15,9 @@ use crate::state_space::{StateSpace, Successor};
 use crate::timing::Timing;
 use hashbrown::HashTable;
 use liveness::{Graph, Liveness};
-use locklab_core::contract::{Guarantee, Protocol};
-use locklab_core::spec::Goal;
-use locklab_core::stable_hash::StableHasher;
+use locklab_contract::contract::{Guarantee, Protocol};
+use locklab_contract::goal::Goal;
+use locklab_contract::stable_hash::StableHasher;
 use std::collections::VecDeque;
 
 /// The number of new states between two progress reports.
@@ -89,17 +89,17 @@ struct Search<'a, P: Protocol, T: Timing<P>> {
     found: SearchResult,
 }
 
-/// Searches breadth-first until a checked guarantee is violated, all states are covered, or `most`
+/// Searches breadth-first until a checked guarantee is violated, all states are covered, or `max`
 /// states are stored.
-pub fn shortest<P: Protocol, T: Timing<P>>(model: &StateSpace<P, T>, most: usize) -> SearchResult {
-    shortest_while(model, most, |_| true)
+pub fn shortest<P: Protocol, T: Timing<P>>(model: &StateSpace<P, T>, max: usize) -> SearchResult {
+    shortest_while(model, max, |_| true)
 }
 
 /// Like [`shortest`]. `watch` is called periodically with the progress, and returns whether to
 /// continue.
-pub fn shortest_while<P: Protocol, T: Timing<P>>(
+pub(crate) fn shortest_while<P: Protocol, T: Timing<P>>(
     model: &StateSpace<P, T>,
-    most: usize,
+    max: usize,
     mut watch: impl FnMut(SearchProgress) -> bool,
 ) -> SearchResult {
     model.reset();
@@ -122,11 +122,13 @@ pub fn shortest_while<P: Protocol, T: Timing<P>>(
             exhausted: false,
         },
     };
-    search.visit(model.begin(), (0, None), 0, None);
+    search.visit(model.begin(), 0, None, 0, None);
     // The first steps of the nodes, or the prelude, may already have violated a guarantee.
     search.found.broken = model.broken(&model.begin()).first().map(|it| (*it, Vec::new()));
-    search.found.exhausted =
-        search.found.broken.is_none() && search.run(most, &mut watch) && search.is_live(&mut watch);
+    search.found.exhausted = search.found.broken.is_none()
+        && model.prelude_failure().is_none()
+        && search.run(max, &mut watch)
+        && search.is_live(&mut watch);
     search.found.unique = search.stored.len();
     search.found.cuts = model.cuts().reached();
     search.found
@@ -134,7 +136,7 @@ pub fn shortest_while<P: Protocol, T: Timing<P>>(
 
 impl<P: Protocol, T: Timing<P>> Search<'_, P, T> {
     /// Returns true if it covered all states.
-    fn run(&mut self, most: usize, watch: &mut dyn FnMut(SearchProgress) -> bool) -> bool {
+    fn run(&mut self, max: usize, watch: &mut dyn FnMut(SearchProgress) -> bool) -> bool {
         let mut reported = 0;
         let mut actions = Vec::new();
         while let Some(from) = self.queue.pop_front() {
@@ -148,7 +150,7 @@ impl<P: Protocol, T: Timing<P>> Search<'_, P, T> {
                     return false;
                 }
             }
-            if self.stored.len() >= most || self.model.expander().is_nearly_full() {
+            if self.stored.len() >= max || self.model.expander().is_nearly_full() {
                 return self.queue.is_empty();
             }
             if self.stored.len() >= reported + REPORT_EVERY {
@@ -181,8 +183,13 @@ impl<P: Protocol, T: Timing<P>> Search<'_, P, T> {
         let postpones = model.reductions().partial_order
             && from.postponed.is_none()
             && model.is_postponable(action);
-        let origin = (from.index, Some(action));
-        let index = self.visit(state, origin, from.depth + 1, postpones.then_some(stepped));
+        let index = self.visit(
+            state,
+            from.index,
+            Some(action),
+            from.depth + 1,
+            postpones.then_some(stepped),
+        );
         if let Some(graph) = &mut self.graph {
             graph.add_edge(from.index, action, index);
         }
@@ -196,7 +203,8 @@ impl<P: Protocol, T: Timing<P>> Search<'_, P, T> {
     fn visit(
         &mut self,
         state: SystemState<T::Slot>,
-        (parent, action): (u32, Option<SystemAction>),
+        parent: u32,
+        action: Option<SystemAction>,
         depth: u32,
         postponed: Option<u8>,
     ) -> u32 {
@@ -229,15 +237,18 @@ impl<P: Protocol, T: Timing<P>> Search<'_, P, T> {
     fn is_live(&mut self, watch: &mut dyn FnMut(SearchProgress) -> bool) -> bool {
         let Some(mut graph) = self.graph.take() else { return true };
         let progress = self.progress();
-        let stuck = match graph.check(|| watch(progress)) {
+        let path = match graph.check(|| watch(progress)) {
             Liveness::Live => return true,
             Liveness::Cancelled => return false,
-            Liveness::Stuck(index) => index,
+            Liveness::Unfinished(path) => path,
+            Liveness::Stuck(stuck, gone) => {
+                let parent = |at: &u32| (*at > 0).then(|| self.visited[*at as usize].parent);
+                let ancestors: Vec<u32> = std::iter::successors(Some(stuck), parent).collect();
+                let first = ancestors.into_iter().rev().find(|at| !graph.recovers(*at, gone));
+                self.path(first.unwrap_or(stuck))
+            }
         };
-        let parent = |index: &u32| (*index > 0).then(|| self.visited[*index as usize].parent);
-        let ancestors: Vec<u32> = std::iter::successors(Some(stuck), parent).collect();
-        let first = ancestors.into_iter().rev().find(|index| !graph.recovers(*index));
-        self.found.broken = Some((Guarantee::Progress, self.path(first.unwrap_or(stuck))));
+        self.found.broken = Some((Guarantee::Progress, path));
         false
     }
 

@@ -1,11 +1,11 @@
 //! A state: interned components, messages in flight, and usage counts for the bounds.
 
-use locklab_core::model::MOST_IN_FLIGHT;
+use locklab_contract::model::MAX_IN_FLIGHT;
 use std::fmt::Debug;
 use std::hash::{Hash, Hasher};
 
 /// The maximum number of nodes in a state.
-pub const MOST_NODES: usize = 8;
+pub const MAX_NODES: usize = 8;
 
 /// A number of half ticks that represents an unbounded time.
 pub(crate) const NEVER: u16 = u16::MAX;
@@ -60,12 +60,12 @@ impl MessageSlot for InFlightMessage {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct SystemState<S = u16> {
     /// The states of all nodes, by position.
-    pub(crate) nodes: [u32; MOST_NODES],
+    pub(crate) nodes: [u32; MAX_NODES],
     /// The state of the observer.
     pub(crate) observer: u32,
     /// The multiset of messages in flight, in the model's order. On ordered links, messages are in
     /// the order of sending.
-    pub(crate) flights: [S; MOST_IN_FLIGHT],
+    pub(crate) flights: [S; MAX_IN_FLIGHT],
     /// The number of late messages at the front of `flights`, if delays are bounded.
     pub(crate) late: u8,
     /// The number of bounded events so far.
@@ -135,9 +135,9 @@ impl<S: MessageSlot> SystemState<S> {
     /// Creates a state without nodes or messages.
     pub(crate) fn empty(observer: u32) -> Self {
         Self {
-            nodes: [0; MOST_NODES],
+            nodes: [0; MAX_NODES],
             observer,
-            flights: [S::default(); MOST_IN_FLIGHT],
+            flights: [S::default(); MAX_IN_FLIGHT],
             late: 0,
             used: Used::default(),
         }
@@ -174,7 +174,7 @@ impl<S: MessageSlot> SystemState<S> {
     /// Removes the message at a position.
     pub(crate) fn take_at(&mut self, position: usize) {
         self.flights.copy_within(position + 1.., position);
-        self.flights[MOST_IN_FLIGHT - 1] = S::default();
+        self.flights[MAX_IN_FLIGHT - 1] = S::default();
         self.late -= u8::from(position < self.late.into());
     }
 
@@ -188,12 +188,12 @@ impl<S: MessageSlot> SystemState<S> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use locklab_core::stable_hash::StableHasher;
+    use locklab_contract::stable_hash::StableHasher;
 
     const EMPTY: SystemState = SystemState {
-        nodes: [0; MOST_NODES],
+        nodes: [0; MAX_NODES],
         observer: 0,
-        flights: [0; MOST_IN_FLIGHT],
+        flights: [0; MAX_IN_FLIGHT],
         late: 0,
         used: Used {
             retries: 0,
@@ -229,7 +229,7 @@ mod tests {
     #[test]
     fn a_full_network_rejects_another_message() {
         let mut state = EMPTY;
-        assert!((0..MOST_IN_FLIGHT).all(|_| state.send(7, |_| true)));
+        assert!((0..MAX_IN_FLIGHT).all(|_| state.send(7, |_| true)));
         assert!(!state.send(7, |_| true));
     }
 
@@ -241,12 +241,12 @@ mod tests {
         let Used { duplicates, drops, crashes, power_failures, .. } = used;
         let mut changed = vec![SystemState { observer: observer + 1, ..EMPTY }];
         changed.push(SystemState { late: late + 1, ..EMPTY });
-        for place in 0..MOST_NODES {
+        for place in 0..MAX_NODES {
             let mut nodes = nodes;
             nodes[place] += 1;
             changed.push(SystemState { nodes, ..EMPTY });
         }
-        for place in 0..MOST_IN_FLIGHT {
+        for place in 0..MAX_IN_FLIGHT {
             let mut flights = flights;
             flights[place] += 1;
             changed.push(SystemState { flights, ..EMPTY });

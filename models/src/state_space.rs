@@ -13,20 +13,22 @@ mod timely;
 
 pub(crate) use successors::Successor;
 
-use crate::action::StepCause;
+use crate::action::{StepCause, SystemAction};
 use crate::cuts::Cuts;
 use crate::expander::Expander;
 use crate::observer::{GoalSet, ObserverState};
+use crate::recovery::Tolerance;
 use crate::reduction::dead_messages::DeadMessages;
 use crate::reduction::{Reductions, storage};
-use crate::state::{MOST_NODES, MessageSlot, SystemState};
+use crate::state::{MAX_NODES, MessageSlot, SystemState};
 use crate::symmetry::Symmetry;
 use crate::timing::{Timing, Untimed};
-use locklab_core::contract::{Guarantee, Protocol};
-use locklab_core::id::NodeId;
-use locklab_core::model::{Bounds, ModelConfig};
-use locklab_core::spec::{Goal, Verdict};
-use locklab_core::system::System;
+use locklab_contract::contract::{Guarantee, Protocol};
+use locklab_contract::goal::Goal;
+use locklab_contract::id::NodeId;
+use locklab_contract::model::{Bounds, ModelConfig};
+use locklab_contract::system::System;
+use locklab_core::spec::Verdict;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 /// All interleavings of a system that the bounds allow, in a timed or untimed model.
@@ -38,6 +40,10 @@ pub struct StateSpace<P: Protocol, T: Timing<P>> {
     cuts: Cuts,
     reached: AtomicU32,
     begin: SystemState<T::Slot>,
+    /// What the lock promises about progress.
+    pub(crate) tolerance: Tolerance,
+    prelude: Vec<SystemAction>,
+    prelude_failure: Option<String>,
 }
 
 /// The untimed model, in which any armed timer can fire at any moment.
@@ -48,7 +54,7 @@ impl<P: Protocol> LockModel<P> {
     ///
     /// # Panics
     ///
-    /// Panics if the configuration has more than [`MOST_NODES`] nodes.
+    /// Panics if the configuration has more than [`MAX_NODES`] nodes.
     pub fn new(config: ModelConfig<P>) -> Self {
         Self::with_timing(config, Untimed)
     }
@@ -67,49 +73,55 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
 
     fn build(config: ModelConfig<P>, timing: T, reductions: Reductions) -> Self {
         let nodes: Vec<NodeId> = System::new(&config.setting).nodes().collect();
-        assert!(nodes.len() <= MOST_NODES, "a state supports at most {MOST_NODES} nodes");
-        let symmetry = Symmetry::new(&nodes, &config.alike).filter(|_| reductions.symmetry);
+        assert!(nodes.len() <= MAX_NODES, "a state supports at most {MAX_NODES} nodes");
+        let symmetry =
+            Symmetry::new(&nodes, &config.symmetric_nodes).filter(|_| reductions.symmetry);
         let mut model = Self {
+            tolerance: Tolerance::of(&config.setting.protocol),
             expander: Expander::new(config, timing, nodes, symmetry, reductions.storage),
             reductions,
             dead_messages: DeadMessages::default(),
             cuts: Cuts::default(),
             reached: AtomicU32::new(0),
             begin: SystemState::empty(0),
+            prelude: Vec::new(),
+            prelude_failure: None,
         };
-        model.begin = model.after_prelude(None).0;
+        model.run_prelude();
         if let Some(symmetry) = &model.expander.symmetry {
-            let begun = |places| model.after_prelude(Some(places)).0;
-            let beginnings: Vec<_> = symmetry.permutations().iter().map(begun).collect();
-            model.expander.pair_initial_states(symmetry, &beginnings);
+            let begun = symmetry.permutations().iter().map(|places| model.permuted_begin(places));
+            match begun.collect::<Option<Vec<_>>>() {
+                Some(beginnings) => model.expander.pair_initial_states(symmetry, &beginnings),
+                None => symmetry.contradict(|| "they cannot swap roles in the prelude".to_owned()),
+            }
         }
         model.reset();
         model
     }
 
     /// Returns the model's configuration.
-    pub fn configuration(&self) -> &ModelConfig<P> {
+    pub(crate) fn configuration(&self) -> &ModelConfig<P> {
         &self.expander.config
     }
 
     /// Returns the number of steps that each bound pruned.
-    pub fn cuts(&self) -> &Cuts {
+    pub(crate) fn cuts(&self) -> &Cuts {
         &self.cuts
     }
 
     /// Returns true if the search has reached a goal.
-    pub fn has_reached(&self, goal: Goal) -> bool {
+    pub(crate) fn has_reached(&self, goal: Goal) -> bool {
         GoalSet(self.reached.load(Ordering::Relaxed)).contains(goal)
     }
 
     /// Returns true if the search has passed a landmark.
-    pub fn has_passed(&self, landmark: usize) -> bool {
+    pub(crate) fn has_passed(&self, landmark: usize) -> bool {
         GoalSet(self.reached.load(Ordering::Relaxed)).has_landmark(landmark)
     }
 
     /// Returns the watched guarantees that no path has exercised, each with the reason. Do not call
     /// it during a search.
-    pub fn not_exercised(&self) -> Vec<(Guarantee, String)> {
+    pub(crate) fn not_exercised(&self) -> Vec<(Guarantee, String)> {
         let idle = |guarantee: &Guarantee| {
             let is_derived = self.reductions.storage && storage::DERIVED.contains(guarantee);
             let monitored = if is_derived { Guarantee::TokenOrder } else { *guarantee };
@@ -132,11 +144,6 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         // on the search order.
         let first = reasons.first().cloned();
         reasons.into_iter().skip(1).min().or(first)
-    }
-
-    /// Describes the number of interned components of each kind.
-    pub fn sizes(&self) -> String {
-        self.expander.sizes()
     }
 
     pub(crate) fn expander(&self) -> &Expander<P, T> {
@@ -167,12 +174,21 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         &self.expander.nodes
     }
 
+    /// Assembles the nodes of a state.
+    pub(crate) fn system(&self, state: &SystemState<T::Slot>) -> System<P> {
+        let mut system = System::new(&self.configuration().setting);
+        for (node, local) in self.nodes().iter().zip(state.nodes) {
+            system.put(*node, self.expander.locals.get(local).part.clone());
+        }
+        system
+    }
+
     pub(crate) fn observer(&self, state: &SystemState<T::Slot>) -> &ObserverState {
         self.expander.observers.get(state.observer)
     }
 
     /// The watched guarantees that are broken in a state.
-    pub fn broken(&self, state: &SystemState<T::Slot>) -> &[Guarantee] {
+    pub(crate) fn broken(&self, state: &SystemState<T::Slot>) -> &[Guarantee] {
         &self.observer(state).broken
     }
 
@@ -223,7 +239,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         self.expander.symmetry.as_ref()?.contradiction()
     }
 
-    fn bounds(&self) -> &Bounds {
+    pub(crate) fn bounds(&self) -> &Bounds {
         &self.expander.config.bounds
     }
 

@@ -3,8 +3,8 @@
 //! There is no lock: each client may use any of a few unique tokens at any time. Whatever the
 //! storage guarantees here, it guarantees with every lock whose tokens are unique.
 
-use locklab_core::contract::NoServer;
-use locklab_core::prelude::*;
+use locklab_contract::contract::NoServer;
+use locklab_contract::prelude::*;
 
 /// No lock at all.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

@@ -2,14 +2,12 @@
 
 use crate::action::{StepCause, SystemAction};
 use crate::node::{NetworkMessage, StepEnd};
-use crate::recovery::{ATTEMPTS, FIRINGS};
 use crate::state::{InFlightMessage, SystemState};
 use crate::state_space::StateSpace;
 use crate::timing::Timing;
-use locklab_core::contract::{Guarantee, Observation, Protocol};
-use locklab_core::id::NodeId;
+use locklab_contract::contract::{Guarantee, Observation, Protocol};
+use locklab_contract::id::NodeId;
 use locklab_core::spec::Verdict;
-use locklab_core::time::Time;
 use std::fmt;
 
 /// One step of a story.
@@ -112,26 +110,26 @@ impl fmt::Display for StepKind {
 /// # Panics
 ///
 /// Panics if an action is not enabled in its state.
-pub fn tell<P: Protocol, T: Timing<P>>(
+pub fn story_of<P: Protocol, T: Timing<P>>(
     model: &StateSpace<P, T>,
-    way: &[SystemAction],
+    path: &[SystemAction],
 ) -> Vec<StoryStep> {
-    tell_with_time(model, way).into_iter().map(|(_, step)| step).collect()
+    story_with_time(model, path).into_iter().map(|(_, step)| step).collect()
 }
 
-/// Like [`tell`], but also returns the time of each step, in half ticks.
-pub(crate) fn tell_with_time<P: Protocol, T: Timing<P>>(
+/// Like [`story_of`], but also returns the time of each step, in half ticks.
+pub(crate) fn story_with_time<P: Protocol, T: Timing<P>>(
     model: &StateSpace<P, T>,
-    way: &[SystemAction],
+    path: &[SystemAction],
 ) -> Vec<(u32, StoryStep)> {
     let mut state = model.started();
     let mut halves = 0;
     let mut steps = Vec::new();
-    for action in model.told(way) {
+    for action in model.with_prelude(path) {
         if action == SystemAction::PassTime {
             halves += 1;
         } else {
-            steps.push((halves, model.tell_step(&state, action)));
+            steps.push((halves, model.describe_step(&state, action)));
         }
         state = model.plain_successor(&state, action).expect("a way of this model").state;
     }
@@ -145,9 +143,9 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
     /// # Panics
     ///
     /// If an action is not enabled in its state.
-    pub(crate) fn told(&self, way: &[SystemAction]) -> Vec<SystemAction> {
-        let mut actions = self.prelude();
-        actions.extend(self.plain_way(way).0);
+    pub(crate) fn with_prelude(&self, path: &[SystemAction]) -> Vec<SystemAction> {
+        let mut actions = self.prelude().to_vec();
+        actions.extend(self.concrete_path(path).0);
         actions
     }
 
@@ -157,14 +155,14 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
     /// # Panics
     ///
     /// If an action is not enabled in its state.
-    pub(crate) fn plain_way(
+    pub(crate) fn concrete_path(
         &self,
-        way: &[SystemAction],
+        path: &[SystemAction],
     ) -> (Vec<SystemAction>, SystemState<T::Slot>) {
         let mut canonical = self.begin();
         let mut plain = self.plain_begin();
         let mut actions = Vec::new();
-        for action in way {
+        for action in path {
             let own = self.concrete_action(&plain, &canonical, *action);
             plain = self.plain_successor(&plain, own).expect("a way of this model").state;
             self.discard_dead_messages(&mut plain);
@@ -225,27 +223,11 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
     /// # Panics
     ///
     /// Panics if an action is not enabled in its state.
-    pub fn verdict(&self, way: &[SystemAction], guarantee: Guarantee) -> Verdict {
-        let state = self.plain_way(way).1;
-        let observer = self.observer(&state);
-        if guarantee == Guarantee::Progress {
-            let stuck = match self.stuck_calls(&state, observer.pending_calls()) {
-                Ok(stuck) => stuck,
-                Err(panic) => {
-                    let reason = format!("{panic}, in a fault-free continuation from here");
-                    return Verdict::Broken { at: Time::ZERO, reason };
-                }
-            };
-            if !stuck.is_empty() {
-                let reason = format!(
-                    "{} from here on, in {ATTEMPTS} fault-free continuations with up to {FIRINGS} \
-                     timers each",
-                    stuck.describe()
-                );
-                return Verdict::Broken { at: Time::ZERO, reason };
-            }
-        }
-        observer.verdict(guarantee)
+    pub fn verdict(&self, path: &[SystemAction], guarantee: Guarantee) -> Verdict {
+        let state = self.concrete_path(path).1;
+        let hang =
+            (guarantee == Guarantee::Progress).then(|| self.progress_violation(path, &state));
+        hang.flatten().unwrap_or_else(|| self.observer(&state).verdict(guarantee))
     }
 
     /// Describes one step.
@@ -253,14 +235,14 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
     /// # Panics
     ///
     /// Panics if it is not enabled in this state.
-    pub fn tell_step(&self, state: &SystemState<T::Slot>, action: SystemAction) -> StoryStep {
+    pub fn describe_step(&self, state: &SystemState<T::Slot>, action: SystemAction) -> StoryStep {
         let mut kind = self.kind_of(action);
         let SystemAction::Step { node, cause, transition, .. } = action else {
             return StoryStep { kind, seen: Vec::new(), sent: Vec::new() };
         };
         let mut seen = Vec::new();
-        let told = |observation: &Observation| seen.push(observation.clone());
-        self.expander().tell(state, transition, told);
+        let listener = |observation: &Observation| seen.push(observation.clone());
+        self.expander().report_step(state, transition, listener);
         let step = self.expander().get(transition);
         if let (StepEnd::Dead { after, power }, false) =
             (step.end, matches!(cause, StepCause::Crash { .. }))

@@ -19,12 +19,12 @@
 //! symmetry.
 
 use crate::interner::NumberMap;
-use crate::state::{InFlightMessage, MOST_NODES, MessageSlot, SystemState};
-use locklab_core::id::NodeId;
+use crate::state::{InFlightMessage, MAX_NODES, MessageSlot, SystemState};
+use locklab_contract::id::NodeId;
 use std::sync::OnceLock;
 
 /// The new position of each node, indexed by its old position.
-pub(crate) type Permutation = [u8; MOST_NODES];
+pub(crate) type Permutation = [u8; MAX_NODES];
 
 /// The images of state components under permutations of symmetric nodes.
 #[derive(Debug)]
@@ -75,10 +75,10 @@ fn orders(nodes: &[usize]) -> Vec<Vec<usize>> {
 impl Symmetry {
     /// Returns the symmetry of these nodes, given the groups of symmetric ones; `None` if no two
     /// are symmetric.
-    pub(crate) fn new(nodes: &[NodeId], alike: &[Vec<NodeId>]) -> Option<Self> {
+    pub(crate) fn new(nodes: &[NodeId], symmetric_nodes: &[Vec<NodeId>]) -> Option<Self> {
         let identity: Permutation = std::array::from_fn(|place| place as u8);
         let mut permutations = vec![identity];
-        for group in alike {
+        for group in symmetric_nodes {
             let place = |node| nodes.iter().position(|other| other == node);
             let group: Vec<usize> = group.iter().filter_map(place).collect();
             let mut more = Vec::new();
@@ -168,7 +168,7 @@ impl Symmetry {
         &self,
         state: &SystemState<S>,
         permutation: usize,
-    ) -> Option<([u32; MOST_NODES], u32)> {
+    ) -> Option<([u32; MAX_NODES], u32)> {
         let mut nodes = state.nodes;
         for (place, to) in self.permutations[permutation].iter().enumerate() {
             // Unused positions stay unchanged.
@@ -229,7 +229,7 @@ impl Symmetry {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use locklab_core::id::{ClientId, ServerId};
+    use locklab_contract::id::{ClientId, ServerId};
 
     fn two_and_two() -> Symmetry {
         let servers = [1, 2].map(|id| NodeId::Server(ServerId(id)));

@@ -6,11 +6,11 @@
 //! shows *when* a lease is safe: mutual exclusion holds while drift and pauses are within what the
 //! lock's settings tolerate, and is violated one tick beyond. [`border`] computes that threshold.
 //!
-//! It runs the same nodes and [`System`](locklab_core::system::System) as the other hosts.
+//! It runs the same nodes and [`System`](locklab_contract::system::System) as the other hosts.
 //!
 //! # Time
 //!
-//! Bounds are given in *ticks* ([`TimeBounds`](locklab_core::model::TimeBounds)). Time advances by
+//! Bounds are given in *ticks* ([`TimeBounds`](locklab_contract::model::TimeBounds)). Time advances by
 //! half a tick, so that events within one tick can be ordered. Steps take no time, and any number
 //! of them may occur in any order between two half ticks. (A continuous-time run with integer
 //! bounds can be mapped to integer times without reordering its events: Henzinger, Manna and
@@ -38,7 +38,7 @@
 //! to being idle. Server pauses are unbounded. Message delay is either bounded or unbounded, and an
 //! infinite delay is a loss.
 //!
-//! A [`TimedConfig`](locklab_core::model::TimedConfig) selects which timers are measured. The
+//! A [`TimedConfig`](locklab_contract::model::TimedConfig) selects which timers are measured. The
 //! others may fire at any moment or never, as in the untimed model, so results hold for all their
 //! settings, such as hold times and retry intervals.
 
@@ -52,4 +52,4 @@ mod window;
 pub use check::{TimedReport, Violation, check};
 pub use clock::{NodeClock, Timed};
 pub use model::TimedModel;
-pub use story::{TimedStep, tell};
+pub use story::TimedStep;

@@ -1,9 +1,9 @@
 //! The abstraction over timed and untimed models.
 
 use crate::state::{InFlightMessage, MessageSlot, NEVER};
-use locklab_core::contract::{Protocol, TimerExpiry};
-use locklab_core::id::NodeId;
-use locklab_core::system::TimerOf;
+use locklab_contract::contract::{Protocol, TimerExpiry};
+use locklab_contract::id::NodeId;
+use locklab_contract::system::TimerOf;
 use std::fmt::Debug;
 use std::hash::Hash;
 

@@ -15,11 +15,11 @@ use crate::action::SystemAction;
 use crate::cuts::Bound;
 use crate::reduction::Reductions;
 use crate::state_space::LockModel;
-use crate::story::{StoryStep, tell};
-use locklab_core::contract::{Guarantee, Protocol};
-use locklab_core::model::Bounds;
-use locklab_core::model::ModelConfig;
-use locklab_core::spec::{Goal, Verdict};
+use crate::story::{StoryStep, story_of};
+use locklab_contract::contract::{Guarantee, Protocol};
+use locklab_contract::goal::Goal;
+use locklab_contract::model::{Bounds, ModelConfig};
+use locklab_core::spec::{Verdict, ViolationCause};
 use mix::Mix;
 
 /// The number of walks after which interned components are discarded, to bound memory use.
@@ -31,7 +31,7 @@ pub struct WalkLimits {
     /// The seed of all random choices.
     pub seed: u64,
     /// The maximum number of walks.
-    pub most: u64,
+    pub max: u64,
     /// The maximum number of steps in one walk.
     pub longest: usize,
 }
@@ -45,6 +45,8 @@ pub struct WalkViolation {
     pub guarantee: Guarantee,
     /// The monitor's reason.
     pub reason: String,
+    /// What revealed the violation.
+    pub cause: ViolationCause,
     /// The walk.
     pub story: Vec<StoryStep>,
 }
@@ -90,7 +92,7 @@ pub fn beyond<P: Protocol>(configuration: &ModelConfig<P>) -> ModelConfig<P> {
         faults: wider(bounds.faults, 20),
         ..*bounds
     };
-    beyond.setting.workload = std::sync::Arc::new(locklab_core::application::Workload {
+    beyond.setting.workload = std::sync::Arc::new(locklab_contract::application::Workload {
         sections: Some(beyond.bounds.acquires.into()),
         ..(*beyond.setting.workload).clone()
     });
@@ -114,18 +116,19 @@ pub fn walk<P: Protocol>(
     // A reduction merges states, which costs time and saves a walk nothing.
     let fresh = || LockModel::reduced(configuration.clone(), Reductions::NONE);
     let mut model = fresh();
-    while walked.walks < walks.most && go_on(&walked) {
-        let (way, broken) = one(&model, walks, walked.walks);
+    while walked.walks < walks.max && go_on(&walked) {
+        let (path, broken) = one(&model, walks, walked.walks);
         walked.walks += 1;
-        walked.moves += way.len() as u64;
-        walked.longest = walked.longest.max(way.len());
+        walked.moves += path.len() as u64;
+        walked.longest = walked.longest.max(path.len());
         if let Some(guarantee) = broken {
-            let reason = match model.verdict(&way, guarantee) {
-                Verdict::Broken { reason, .. } => reason,
-                other => format!("{other:?}"),
+            let (reason, cause) = match model.verdict(&path, guarantee) {
+                Verdict::Broken { reason, cause, .. } => (reason, cause),
+                other => (format!("{other:?}"), ViolationCause::Check),
             };
-            let story = tell(&model, &way);
-            walked.broken = Some(WalkViolation { walk: walked.walks, guarantee, reason, story });
+            let story = story_of(&model, &path);
+            walked.broken =
+                Some(WalkViolation { walk: walked.walks, guarantee, reason, cause, story });
             break;
         }
         if walked.walks.is_multiple_of(FORGET_EVERY) || model.expander().is_nearly_full() {
@@ -163,22 +166,22 @@ fn one<P: Protocol>(
     number: u64,
 ) -> (Vec<SystemAction>, Option<Guarantee>) {
     let (mut state, mix) = (model.begin(), Mix::new(walks.seed, number));
-    let (mut way, mut moves) = (Vec::new(), Vec::new());
-    while way.len() < walks.longest
+    let (mut path, mut moves) = (Vec::new(), Vec::new());
+    while path.len() < walks.longest
         && model.broken(&state).is_empty()
         && !model.expander().is_nearly_full()
     {
         let action = if is_unbounded(&model.configuration().bounds) {
-            unbounded::pick(&mix, model, &state, way.len())
+            unbounded::pick(&mix, model, &state, path.len())
         } else {
             moves.clear();
             model.actions_of(&state, &mut moves);
-            mix.pick(model, &state, &mut moves, way.len())
+            mix.pick(model, &state, &mut moves, path.len())
         };
         let Some(action) = action else { break };
         let Some(next) = model.successor(&state, action) else { break };
-        way.push(action);
+        path.push(action);
         state = next.state;
     }
-    (way, model.broken(&state).first().copied())
+    (path, model.broken(&state).first().copied())
 }

@@ -5,9 +5,9 @@
 //! its own scenarios (`scenarios/`), its expected violations in other scenarios
 //! (`exceptions.toml`), its mutants and its golden files.
 
-use crate::contract::Erased;
-use crate::family::{CompiledFamily, Description, Family};
-use crate::system::SystemBuilder;
+use locklab_contract::contract::Erased;
+use locklab_contract::family::{CompiledFamily, Description, Family};
+use locklab_contract::system::SystemBuilder;
 use std::sync::Arc;
 
 /// An operation on every family, whatever its types.
@@ -33,11 +33,11 @@ macro_rules! families {
     };
 }
 
-#[cfg(not(feature = "shelf"))]
+#[cfg(not(feature = "builtin-locks"))]
 families! {}
 
 // In the order of reports.
-#[cfg(feature = "shelf")]
+#[cfg(feature = "builtin-locks")]
 families! {
     locklab_locks_redis::ttl,
     locklab_locks_redis::ttl_replicated,
@@ -101,10 +101,10 @@ pub fn file(family: &str, path: &str) -> Option<&'static str> {
     files(family).iter().find(|(found, _)| *found == path).map(|(_, text)| *text)
 }
 
-#[cfg(all(test, feature = "shelf"))]
+#[cfg(all(test, feature = "builtin-locks"))]
 mod tests {
     use super::*;
-    use crate::family::{Setting, UNDOCUMENTED};
+    use locklab_contract::family::{Setting, UNDOCUMENTED};
     use std::collections::BTreeSet;
 
     #[test]

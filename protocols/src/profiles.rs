@@ -5,7 +5,7 @@
 //! is a profile, optionally on a deployment, and can be simulated like any other lock.
 //!
 //! ```
-//! # #[cfg(feature = "shelf")] {
+//! # #[cfg(feature = "builtin-locks")] {
 //! let product = locklab_protocols::profiles::find("RLock on ElastiCache").unwrap();
 //! assert_eq!(product.name(), "redisson-on-elasticache");
 //! assert_eq!(product.algorithm(), "ttl-replicated");
@@ -15,7 +15,7 @@
 mod file;
 mod product;
 mod shared;
-#[cfg(all(test, feature = "shelf"))]
+#[cfg(all(test, feature = "builtin-locks"))]
 mod tests;
 
 pub use file::{
@@ -24,8 +24,8 @@ pub use file::{
 pub use product::{DEPLOYED_ON, Product, TIMEOUTS};
 pub use shared::SharedDifference;
 
-use crate::family::Description;
 use crate::locks;
+use locklab_contract::family::Description;
 use std::sync::LazyLock;
 
 /// Joins a profile and a deployment in a product name.

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measures virtual time for one library. Run it on an idle machine.
 #
-#     cargo build --release --bins --example library-runs
+#     cargo build --release
 #     reports/scripts/virtual-time-benchmark.sh [ADAPTER [RECIPE]]
 #
 # PARTS selects from `speedup` (about 15 minutes, most of them in wall-clock mode), `starts`, `cpu` and `jobs`.
@@ -44,7 +44,7 @@ speedup() {
 starts() {
     # A run of this scenario is little more than a fork, `init` and the cleanup.
     printf 'name = "start"\nheal_at = "1ms"\nsettle = "2ms"\nprogress_within = "1ms"\n' > "$scratch/start.toml"
-    "$bin/examples/library-runs" "$adapter@$recipe" "${STARTS:-1000}" "$scratch/start.toml" > "$scratch/starts"
+    "$bin/locklab-dev" library-runs "$adapter@$recipe" "${STARTS:-1000}" "$scratch/start.toml" > "$scratch/starts"
     echo "forked start: $(awk '{ print $4 }' "$scratch/starts" | median) ms (median)"
     awk 'NR == 10 { early = $5 } END { print "host memory:", early, "KiB after 10 runs,", $5, "KiB after", NR }' "$scratch/starts"
 }
@@ -61,7 +61,7 @@ fault = [{ when = { event = "checked" }, pause = { target = "subject", for = "15
 END
     local TIMEFORMAT='%U %S' runs=${CPU_RUNS:-50}
     for count in 1 $((runs + 1)); do
-        { time "$bin/examples/library-runs" "$adapter@$recipe" "$count" "$scratch/minute.toml" > /dev/null 2>&3; } 3>&2 2>> "$scratch/cpu"
+        { time "$bin/locklab-dev" library-runs "$adapter@$recipe" "$count" "$scratch/minute.toml" > /dev/null 2>&3; } 3>&2 2>> "$scratch/cpu"
     done
     awk -v runs="$runs" '{ used[NR] = $1 + $2 } END { printf "CPU per simulated minute: %.3f s\n", (used[2] - used[1]) / runs }' "$scratch/cpu"
 }

@@ -42,11 +42,12 @@
 //! ```
 
 mod campaign;
+mod failure;
 mod findings;
 mod process;
 
 #[doc(inline)]
-pub use locklab_real_core::kit::{Feature, Lock, Request, Result, Settings, serve};
+pub use locklab_kits::rust::{Feature, Lock, Request, Result, Settings, serve};
 
 use process::Caller;
 use std::collections::BTreeMap;
@@ -122,14 +123,14 @@ impl Test {
     }
 }
 
-/// A report, which is an error unless the test has passed.
-type Verdict = std::result::Result<String, String>;
+/// The report of a test that has passed, or why it has not.
+type Verdict = std::result::Result<String, failure::Failure>;
 
 #[track_caller]
 fn conclude<L: Lock>(test: impl FnOnce(&Caller) -> Verdict) {
     let Some(position) = process::host_or_serve::<L>() else { return };
     match Caller::new(position).and_then(|caller| test(&caller)) {
         Ok(report) => println!("{report}"),
-        Err(report) => panic!("{report}"),
+        Err(failure) => panic!("{failure}"),
     }
 }

@@ -16,7 +16,7 @@
 #[macro_export]
 macro_rules! locks {
     (shelf $(, $family:ty)* $(,)?) => {
-        $crate::Registry::shelf()$(.with_listed::<$family, _>())*
+        $crate::Registry::builtin()$(.with_listed::<$family, _>())*
     };
     ($($family:ty),* $(,)?) => {
         $crate::Registry::empty()$(.with_listed::<$family, _>())*
@@ -73,7 +73,7 @@ macro_rules! fault_tests {
     (@generate [$($locks:tt)*] [$($folder:literal)?] [$($catalogue:literal)?] [$($runs:literal)?]) => {
         fn fault_tests() -> $crate::FaultTests {
             let locks = $crate::locks![$($locks)*];
-            $crate::scenarios::program::knows(locks.clone());
+            $crate::__private::knows(locks.clone());
             let tests = $crate::FaultTests::of(locks);
             $(let tests = tests.folder(concat!(env!("CARGO_MANIFEST_DIR"), "/", $folder));)?
             $(let tests = if $catalogue { tests.catalogue() } else { tests };)?

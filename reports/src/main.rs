@@ -1,5 +1,5 @@
 //! The `locklab` command.
 
 fn main() -> std::process::ExitCode {
-    locklab::cli::main()
+    locklab::main_with(locklab::locks![shelf])
 }

@@ -64,6 +64,7 @@ pub const GENERAL: &[(&str, &str)] = files! {
     "disk-stall"
     "disk-lie"
     "storage-crash"
+    "storage-restart-before-stale-write"
     "clock-jump-forward"
     "clock-jump-forward-monotonic"
     "clock-jump-back"

@@ -195,25 +195,24 @@ def check_replays(case: Case, report: Case, arguments: argparse.Namespace) -> st
     return None
 
 
-def remarks(finding: Case, prefix: str) -> list[str]:
-    texts = [line["text"] for line in finding["story"] if not line["node"]]
-    return [text.removeprefix(prefix) for text in texts if text.startswith(prefix)]
-
-
 def violates(finding: Case, guarantees: list[str]) -> bool:
-    variants = [variant.partition(" ")[0] for variant in remarks(finding, "also violates ")]
-    return any(guarantee in guarantees for guarantee in [finding["guarantee"], *variants])
+    return any(it["guarantee"] in guarantees for it in [finding, *finding["variants"]])
 
 
 def is_tolerated(finding: Case, names: list[str]) -> bool:
     """Whether each of a finding's signatures has all the parts of one of the names."""
-    signatures = [text.partition(";")[0].split(", ") for text in remarks(finding, "signature: ")]
+    signatures = [signature["name"].split(", ") for signature in finding["signatures"]]
     return all(any({*name.split(", ")} <= {*parts} for name in names) for parts in signatures)
+
+
+def label(finding: Case) -> str:
+    qualifier = [finding["qualifier"]] if "qualifier" in finding else []
+    return "-".join([finding["guarantee"], *finding["faults"], *qualifier])
 
 
 def evaluate(case: Case, report: Case) -> tuple[str, str]:
     """Returns the result of a case, and the other columns of its row."""
-    findings = {"-".join([it["guarantee"], *it["faults"]]): it for it in report["findings"]}
+    findings = {label(it): it for it in report["findings"]}
     runs = report["suite"]["done"] + report["boundaries"]["done"] + report["search_runs"]
     expected = case.get("expect", [])
     found = [it for it in findings.values() if violates(it, expected)]

@@ -7,6 +7,6 @@ use locklab_scenarios::registry::Registry;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    let locks = Registry::shelf().only(&["ttl", "two-phase", "raft"]);
+    let locks = Registry::builtin().only(&["ttl", "two-phase", "raft"]);
     FaultTests::of(locks.expect("built-in locks")).catalogue().seeds(1).main()
 }

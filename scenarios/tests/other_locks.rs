@@ -7,7 +7,7 @@ use locklab_scenarios::registry::Registry;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    let all = Registry::shelf();
+    let all = Registry::builtin();
     let mut names = all.names();
     names.retain(|name| !["ttl", "two-phase", "raft"].contains(name));
     let locks = all.only(&names);

@@ -6,10 +6,10 @@
 //! mended, set the `verdict` in `finding.json` to `held`.
 
 use libtest_mimic::{Arguments, Failed, Trial};
-use locklab_protocols::spec::Verdict;
+use locklab_core::spec::Verdict;
 use locklab_scenarios::artifact::{Artifact, ReplayExpectation};
 use locklab_scenarios::registry::Registry;
-use locklab_scenarios::sim::Recording;
+use locklab_sim::Recording;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -30,10 +30,10 @@ fn main() -> ExitCode {
 }
 
 fn replay(folder: &Path) -> Result<(), Failed> {
-    let shelf = Registry::shelf();
-    let artifact = Artifact::load(folder, &shelf.known())?;
-    let entry = shelf.entry(&artifact.finding.protocol)?;
-    let outcome = artifact.play(entry, Recording::Nothing);
+    let builtin = Registry::builtin();
+    let artifact = Artifact::load(folder, &builtin.known())?;
+    let entry = builtin.entry(&artifact.finding.protocol)?;
+    let outcome = artifact.replay(entry, Recording::Nothing);
     let guarantee = artifact.finding.guarantee;
     let command = format!("cargo run --release -- replay {}", folder.display());
     let as_known = matches!(

@@ -4,7 +4,7 @@
 //! The peak of the process is printed after each, so a run that kept its past would show: the
 //! third is eight times as long as the first.
 
-use locklab_protocols::application::Workload;
+use locklab_contract::application::Workload;
 use locklab_protocols::locks::raft::Raft;
 use locklab_sim::{Plan, Recording, run};
 use std::sync::Arc;

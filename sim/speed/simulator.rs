@@ -5,11 +5,11 @@
 //! of the throughput is one step of a node.
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
-use locklab_protocols::application::Workload;
+use locklab_contract::application::Workload;
+use locklab_contract::stable_hash::StableHasher;
 use locklab_protocols::locks::raft::Raft;
 use locklab_protocols::locks::ttl::Ttl;
-use locklab_protocols::stable_hash::StableHasher;
-use locklab_sim::chance::Chance;
+use locklab_sim::rng::SimRng;
 use locklab_sim::{Plan, Recording, run};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -38,19 +38,19 @@ fn plan(clients: usize, simulated: Duration) -> Plan {
 /// The limit: six nodes, a message each, taken from a heap in the order of time, handed to a
 /// counter, hashed, and answered after 1 to 10 ms. No network, no disk, no clocks, no monitors.
 fn bare_event_loop(steps: u64) -> u64 {
-    let mut chance = Chance::new(1, &"bare");
+    let mut rng = SimRng::new(1, &"bare");
     let mut heap = BinaryHeap::new();
     let mut hash = StableHasher::default();
     let mut nodes = [0_u64; 6];
     for node in 0..nodes.len() {
-        heap.push(Reverse((chance.below(1000), node as u64, node)));
+        heap.push(Reverse((rng.below(1000), node as u64, node)));
     }
     for sequence in 6..steps + 6 {
         let Some(Reverse((now, _, node))) = heap.pop() else { break };
         nodes[node] += 1;
         (now, node, nodes[node]).hash(&mut hash);
-        let to = if node == 0 { 1 + chance.below(5) as usize } else { 0 };
-        heap.push(Reverse((now + chance.between(1_000_000, 10_000_000), sequence, to)));
+        let to = if node == 0 { 1 + rng.below(5) as usize } else { 0 };
+        heap.push(Reverse((now + rng.between(1_000_000, 10_000_000), sequence, to)));
     }
     hash.finish()
 }

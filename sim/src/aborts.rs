@@ -1,6 +1,6 @@
 //! Counts the critical sections that were aborted because their lock was lost.
 
-use locklab_core::contract::{Event, HostEvent, LockEvent, WorkEvent};
+use locklab_contract::contract::{Event, HostEvent, LockEvent, WorkEvent};
 
 /// The state of one client's current critical section.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

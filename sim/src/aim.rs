@@ -4,8 +4,8 @@ pub use crate::node_set::NodeSet;
 
 use crate::fault::{PartitionShape, Target, Targets};
 use crate::observer::Roles;
-use locklab_core::contract::{Role, ServerView};
-use locklab_core::id::{ClientId, NodeId, ServerId};
+use locklab_contract::contract::{Role, ServerView};
+use locklab_contract::id::{ClientId, NodeId, ServerId};
 
 /// Returns the index of a node in the order servers, clients, storage.
 pub fn slot_of(node: NodeId, servers: usize, clients: usize) -> Option<usize> {

@@ -1,7 +1,7 @@
 //! Valid ranges of the numbers in a scenario file, shared by validation and documentation.
 
-use locklab_core::text::UsageError;
-use locklab_core::text::percent::Percent;
+use locklab_contract::text::UsageError;
+use locklab_contract::text::percent::Percent;
 
 /// A number in a scenario file, and its bounds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -11,9 +11,9 @@ pub struct NumberBounds {
     /// A one-sentence description.
     pub about: &'static str,
     /// The smallest value.
-    pub least: u64,
+    pub min: u64,
     /// The largest value.
-    pub most: u64,
+    pub max: u64,
 }
 
 impl NumberBounds {
@@ -28,14 +28,14 @@ impl NumberBounds {
     ///
     /// Fails if the value is out of bounds. The message gives the key, the value and the bounds.
     pub fn check(&self, number: impl Into<u64>) -> Result<(), UsageError> {
-        let (number, Self { least, most, .. }) = (number.into(), self);
+        let (number, Self { min, max, .. }) = (number.into(), self);
         if let Some(field) = u32::try_from(number).ok().filter(|_| self.allows_fractions()) {
             let percent = Percent::from_field(field);
             // Rounding up admits the fractions between 0 and a minimum of 1.
-            let is_within = (*least..=*most).contains(&percent.ceil().into());
+            let is_within = (*min..=*max).contains(&percent.ceil().into());
             return if is_within { Ok(()) } else { Err(self.refusal(&percent.to_string()).into()) };
         }
-        if (*least..=*most).contains(&number) {
+        if (*min..=*max).contains(&number) {
             return Ok(());
         }
         Err(self.refusal(&number.to_string()).into())
@@ -43,13 +43,13 @@ impl NumberBounds {
 
     /// Returns the error message for a number that is out of bounds.
     pub fn refusal(&self, number: &str) -> String {
-        let (key, Self { least, most, .. }) = (self.key(), self);
-        let allowed = match (self.allows_fractions(), least) {
+        let (key, Self { min, max, .. }) = (self.key(), self);
+        let allowed = match (self.allows_fractions(), min) {
             (true, 0) => "a percentage from 0 to".to_owned(),
             (true, _) => "a percentage above 0 and at most".to_owned(),
-            (false, _) => format!("an integer from {least} to"),
+            (false, _) => format!("an integer from {min} to"),
         };
-        format!("`{key}` is {number}, but must be {allowed} {most}")
+        format!("`{key}` is {number}, but must be {allowed} {max}")
     }
 
     /// Returns true if the number is a [percentage field](Percent::from_field).
@@ -58,16 +58,16 @@ impl NumberBounds {
     }
 }
 
-const fn share(path: &'static str, about: &'static str, least: u64) -> NumberBounds {
-    NumberBounds { path, about, least, most: 100 }
+const fn share(path: &'static str, about: &'static str, min: u64) -> NumberBounds {
+    NumberBounds { path, about, min, max: 100 }
 }
 
 /// Which occurrence of an event triggers a fault.
 pub(crate) const NTH: NumberBounds = NumberBounds {
     path: "fault.when.nth",
     about: "Which occurrence of the event triggers the fault.",
-    least: 1,
-    most: 1_000_000_000,
+    min: 1,
+    max: 1_000_000_000,
 };
 
 /// The percentage of messages that a fault drops.
@@ -90,8 +90,8 @@ pub(crate) const CANCEL: NumberBounds =
 pub(crate) const CLOCK_RATE: NumberBounds = NumberBounds {
     path: "fault.clock-rate.percent",
     about: "Clock rate, as a percentage of real time.",
-    least: 1,
-    most: 10_000,
+    min: 1,
+    max: 10_000,
 };
 
 /// The spread of a log-normal delay.
@@ -99,8 +99,8 @@ pub(crate) const SIGMA: NumberBounds = NumberBounds {
     path: "delay.log-normal.sigma_percent",
     about: "Standard deviation of the logarithm of a delay, in percent. Applies to any log-normal \
          delay.",
-    least: 0,
-    most: 1_000,
+    min: 0,
+    max: 1_000,
 };
 
 /// The percentage of messages that are lost without any fault.

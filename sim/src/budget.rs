@@ -8,7 +8,7 @@
 //! same event on every machine.
 
 use crate::plan::Plan;
-use locklab_core::time::Time;
+use locklab_contract::time::Time;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
@@ -37,7 +37,7 @@ const MIB: u64 = 1 << 20;
 
 /// Returns the minimum memory, in MiB, that a run with this many nodes needs before its first
 /// event.
-pub fn least_memory(nodes: usize) -> u64 {
+pub fn min_memory(nodes: usize) -> u64 {
     (nodes as u64).saturating_mul(OF_NODE).div_ceil(MIB)
 }
 
@@ -93,17 +93,17 @@ pub(crate) enum EarlyEnd {
 /// Returns the budget, if any, that this many messages and timers exceed before the first event.
 /// Nodes that contact all others at their start send many messages.
 pub(crate) fn spent_at_start(plan: &Plan, nodes: usize, waiting: usize) -> Option<EarlyEnd> {
-    let is_spent = frame(nodes, waiting) / MIB >= plan.most_memory;
-    is_spent.then_some(EarlyEnd::Memory(plan.most_memory))
+    let is_spent = frame(nodes, waiting) / MIB >= plan.max_memory;
+    is_spent.then_some(EarlyEnd::Memory(plan.max_memory))
 }
 
 /// The limits of a run, and its usage so far.
 #[derive(Debug)]
 pub(crate) struct Budget {
-    most: u64,
+    max: u64,
     most_at_once: u64,
     /// In MiB.
-    most_memory: u64,
+    max_memory: u64,
     events: u64,
     at_once: u64,
     /// The event count at which memory is next measured.
@@ -116,9 +116,9 @@ impl Budget {
     /// Returns the initial usage of a run of this plan on this many nodes.
     pub(crate) fn new(plan: &Plan, nodes: usize) -> Self {
         Self {
-            most: plan.most_events,
+            max: plan.max_events,
             most_at_once: EVENTS_ALWAYS_ALLOWED.max(MAX_EVENTS_PER_NODE_AT_ONCE * nodes as u64),
-            most_memory: plan.most_memory,
+            max_memory: plan.max_memory,
             events: 0,
             at_once: 0,
             next_look: 1,
@@ -133,15 +133,15 @@ impl Budget {
     pub(crate) fn count(&mut self, same_moment: bool, waiting: usize) -> bool {
         self.events += 1;
         self.at_once = if same_moment { self.at_once + 1 } else { 0 };
-        self.events > self.most
+        self.events > self.max
             || self.at_once >= self.most_at_once
             || self.is_measurement_due(waiting)
     }
 
     /// Returns the event limit that the latest event exceeded, if any.
     pub(crate) fn spent(&self) -> Option<EarlyEnd> {
-        if self.events > self.most {
-            return Some(EarlyEnd::Events(self.most));
+        if self.events > self.max {
+            return Some(EarlyEnd::Events(self.max));
         }
         (self.at_once >= self.most_at_once).then_some(EarlyEnd::AtOnce(self.at_once))
     }
@@ -158,7 +158,7 @@ impl Budget {
     pub(crate) fn look(&mut self, bytes: u64, waiting: usize) -> Option<EarlyEnd> {
         self.next_look = self.events + CHECK_INTERVAL + bytes / COUNTED_IN_AN_EVENT;
         self.most_waiting = CHECK_INTERVAL.max(2 * waiting as u64);
-        (bytes / MIB >= self.most_memory).then_some(EarlyEnd::Memory(self.most_memory))
+        (bytes / MIB >= self.max_memory).then_some(EarlyEnd::Memory(self.max_memory))
     }
 }
 
@@ -172,12 +172,12 @@ impl EarlyEnd {
 impl fmt::Display for EarlyEnd {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Events(most) => {
-                write!(f, "the limit of {most} events (`max_events`) was reached")
+            Self::Events(max) => {
+                write!(f, "the limit of {max} events (`max_events`) was reached")
             }
             Self::AtOnce(events) => write!(f, "{events} events occurred without time advancing"),
-            Self::Memory(most) => {
-                write!(f, "the memory limit of {most} MiB (`max_memory`) was reached")
+            Self::Memory(max) => {
+                write!(f, "the memory limit of {max} MiB (`max_memory`) was reached")
             }
             Self::Stopped => f.write_str("an interrupt was received"),
         }

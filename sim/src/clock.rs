@@ -4,10 +4,10 @@
 //! simulator then reschedules the clock's timers. Rates are integer percentages and readings are
 //! integer nanoseconds, so rounding is deterministic.
 
-use crate::text::SignedDuration;
-use locklab_core::contract::{Clock, Reading};
-use locklab_core::text::percent::Percent;
-use locklab_core::time::{Time, nanos};
+use locklab_contract::contract::{Clock, Reading};
+use locklab_contract::text::SignedDuration;
+use locklab_contract::text::percent::Percent;
+use locklab_contract::time::{Time, nanos};
 use serde::{Deserialize, Serialize};
 
 /// The initial reading of a wall clock. The value is arbitrary, but must leave room for backward

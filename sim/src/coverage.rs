@@ -2,7 +2,7 @@
 //! occurred.
 
 use crate::outcome::{Coverage, Situation};
-use locklab_core::contract::Trigger;
+use locklab_contract::contract::Trigger;
 use std::collections::BTreeSet;
 
 const EVENTS: usize = Trigger::REPORTED.len();
@@ -13,7 +13,7 @@ const WORDS: usize = (EVENTS * EVENTS * EVENTS).div_ceil(64);
 /// Records the coverage of a run.
 #[derive(Debug)]
 pub(super) struct CoverageRecorder {
-    struck: BTreeSet<(&'static str, Situation)>,
+    injected: BTreeSet<(&'static str, Situation)>,
     /// One bit for each sequence of three events, indexed by their positions in `Trigger::ALL`.
     sequences: Box<[u64; WORDS]>,
     /// The position of the last event, and of the one before it.
@@ -24,7 +24,7 @@ pub(super) struct CoverageRecorder {
 impl Default for CoverageRecorder {
     fn default() -> Self {
         let sequences = Box::new([0; WORDS]);
-        Self { struck: BTreeSet::new(), sequences, last: None, before: None }
+        Self { injected: BTreeSet::new(), sequences, last: None, before: None }
     }
 }
 
@@ -46,8 +46,8 @@ impl CoverageRecorder {
     }
 
     /// Records that a fault of this kind was injected.
-    pub(super) fn struck(&mut self, kind: &'static str, standing: Situation) {
-        self.struck.insert((kind, standing));
+    pub(super) fn injected(&mut self, kind: &'static str, standing: Situation) {
+        self.injected.insert((kind, standing));
     }
 
     /// Returns the recorded coverage.
@@ -58,7 +58,7 @@ impl CoverageRecorder {
                 .map(|one| Trigger::ALL[one])
         };
         let bits = (0..EVENTS * EVENTS * EVENTS).filter(is_set);
-        Coverage { sequences: bits.map(events).collect(), struck: self.struck }
+        Coverage { sequences: bits.map(events).collect(), injected: self.injected }
     }
 }
 

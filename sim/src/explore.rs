@@ -28,12 +28,12 @@ pub use visits::Visits;
 pub(crate) use visits::{NodeMemory, VisitLog};
 
 use crate::fault::{Crash, Fault, FaultKind};
-use crate::outcome::{Bites, RunOutcome, TraceEvent};
+use crate::outcome::{Hits, RunOutcome, TraceEvent};
 use crate::survey::Step;
-use locklab_core::contract::Trigger;
-use locklab_core::id::NodeId;
+use locklab_contract::contract::Trigger;
+use locklab_contract::id::NodeId;
+use locklab_contract::time::Time;
 use locklab_core::spec::linearizable::Budget;
-use locklab_core::time::Time;
 use std::sync::Arc;
 
 /// The number of views.
@@ -41,7 +41,6 @@ const VIEWS: usize = 4;
 
 /// A step at which faults can be injected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Opening {
     /// The step.
     pub step: Step,
@@ -68,7 +67,6 @@ pub type Director = Box<dyn FnMut(Opening) -> (Vec<Fault>, Time) + Send>;
 
 /// How a run is explored. By default it records nothing and runs to its end.
 #[derive(Default)]
-#[non_exhaustive]
 pub struct Exploration {
     /// States are recorded from this time to the heal, and faults are added after it.
     pub from: Option<Time>,
@@ -84,14 +82,11 @@ pub struct Exploration {
     /// The number of calls to the director in a typical run, if it never postpones its next call.
     pub eagerness: u64,
     /// Whether [`Explored::events`] are recorded. That costs much less than a trace.
-    #[doc(hidden)]
     pub records_events: bool,
 }
 
 /// An event that a node reported, and that a fault could wait for.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct TriggerEvent {
     /// When it occurred.
     pub at: Time,
@@ -103,7 +98,6 @@ pub struct TriggerEvent {
 
 /// The result of an explored run.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Explored {
     /// The outcome, for the plan with the added faults.
     pub outcome: RunOutcome,
@@ -112,7 +106,6 @@ pub struct Explored {
     /// The recorded states.
     pub visits: Visits,
     /// The events of the run, if they were recorded.
-    #[doc(hidden)]
     pub events: Vec<TriggerEvent>,
 }
 
@@ -128,6 +121,6 @@ impl From<RunOutcome> for Explored {
 
 /// Returns false if a run takes the same steps without a fault. A crash of a node that is already down
 /// is not counted, but can keep the node down for longer and discard its unsynced writes.
-pub fn had_effect(bites: &Bites) -> bool {
-    bites.count > 0 || bites.kind == Crash::NAME && bites.struck.is_some()
+pub fn had_effect(hits: &Hits) -> bool {
+    hits.count > 0 || hits.kind == Crash::NAME && hits.injected.is_some()
 }

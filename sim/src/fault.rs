@@ -13,6 +13,7 @@
 mod does;
 mod extremes;
 mod harm;
+mod injected;
 mod kind;
 mod kinds;
 mod lasting;
@@ -20,7 +21,6 @@ mod node_faults;
 mod prose;
 mod sampler;
 mod strike_time;
-mod struck;
 mod tier;
 
 pub use crate::target::{NAMES as TARGET_NAMES, Target, Targets};

@@ -9,17 +9,18 @@
 //! the host, which owns the engine, and leave the engine in a consistent state before each call
 //! into the host.
 
-use crate::chance::Chance;
-use crate::fault::LinkFault;
-use crate::fault::{Fault, FaultAction, FaultDuration, LinkSelector, NodeFault};
-use crate::fault::{PartitionShape, Target, Targets};
+use crate::fault::{
+    Fault, FaultAction, FaultDuration, LinkFault, LinkSelector, NodeFault, PartitionShape, Target,
+    Targets,
+};
 use crate::links::LinkRule;
 use crate::node_set::NodeSet;
-use crate::outcome::{Bites, TruncatedFault};
+use crate::outcome::{Hits, TruncatedFault};
 use crate::plan::Plan;
-use crate::text::SignedDuration;
-use locklab_core::contract::{HostEvent, Trigger};
-use locklab_core::time::Time;
+use crate::rng::SimRng;
+use locklab_contract::contract::{HostEvent, Trigger};
+use locklab_contract::text::SignedDuration;
+use locklab_contract::time::Time;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,7 +36,7 @@ pub enum ScheduledAction {
         subject: Option<usize>,
     },
     /// An injected fault ends, unless it has already ended.
-    Relief {
+    End {
         /// The number of the injection.
         strike: u64,
     },
@@ -126,7 +127,7 @@ struct ActiveFault {
     /// The affected nodes, including the endpoints of affected links.
     touched: NodeSet,
     /// Its target nodes and its effect on them; `None` for a link fault.
-    struck: Option<(NodeSet, NodeFault)>,
+    injected: Option<(NodeSet, NodeFault)>,
     /// For a strobe, whether the clocks are currently offset.
     displaced: bool,
 }
@@ -149,7 +150,7 @@ pub struct Engine {
     waiting: Vec<Waiting>,
     active: BTreeMap<u64, ActiveFault>,
     strikes: u64,
-    struck: Vec<Option<Time>>,
+    injected: Vec<Option<Time>>,
     /// The node at which the trigger of the latest injection occurred.
     pub(crate) subject: Option<usize>,
     ended: Vec<Option<Time>>,
@@ -179,7 +180,7 @@ impl Engine {
             seed,
             active: BTreeMap::new(),
             strikes: 0,
-            struck: vec![None; count],
+            injected: vec![None; count],
             subject: None,
             ended: vec![None; count],
             again: vec![0; count],
@@ -193,7 +194,7 @@ impl Engine {
     /// Continues with a plan that has more faults. The host schedules them.
     pub(crate) fn extend(&mut self, plan: Arc<Plan>) {
         let count = plan.faults.len();
-        self.struck.resize(count, None);
+        self.injected.resize(count, None);
         self.ended.resize(count, None);
         self.again.resize(count, 0);
         self.cut_short.resize(count, None);
@@ -209,19 +210,19 @@ impl Engine {
 
     /// Returns true if some fault waits for an event that must be derived from server state.
     #[inline]
-    pub fn waits_for_states(&self) -> bool {
+    pub(crate) fn waits_for_states(&self) -> bool {
         self.waiting.iter().any(|waiting| waiting.trigger.is_seen_in_states())
     }
 
     /// Records that a fault took effect.
     #[inline]
-    pub fn bite(&mut self, fault: usize) {
-        self.bite_often(fault, 1);
+    pub fn record_hit(&mut self, fault: usize) {
+        self.record_hits(fault, 1);
     }
 
     /// Records that a fault took effect this many times.
     #[inline]
-    pub fn bite_often(&mut self, fault: usize, times: u64) {
+    pub fn record_hits(&mut self, fault: usize, times: u64) {
         let [all, held, awaited] = &mut self.felt[fault];
         *all += times;
         *held += times * u64::from(self.now.0);
@@ -230,25 +231,25 @@ impl Engine {
 
     /// Records that all of these faults took effect.
     #[inline]
-    pub fn bite_all(&mut self, faults: &[usize]) {
+    pub fn record_hit_on_all(&mut self, faults: &[usize]) {
         for fault in faults {
-            self.bite(*fault);
+            self.record_hit(*fault);
         }
     }
 
     /// Records whether any lock is now held, and whether any client is waiting.
     #[inline]
-    pub fn things_stand(&mut self, held: bool, awaited: bool) {
+    pub fn set_lock_state(&mut self, held: bool, awaited: bool) {
         self.now = (held, awaited);
     }
 
     /// Returns the effect of each planned fault.
-    pub fn bites(&self) -> Vec<Bites> {
-        let bites = |(position, fault): (usize, &Fault)| {
+    pub fn hits(&self) -> Vec<Hits> {
+        let hits = |(position, fault): (usize, &Fault)| {
             let [count, while_held, while_awaited] = self.felt[position];
-            Bites {
+            Hits {
                 kind: fault.kind.name(),
-                struck: self.struck[position],
+                injected: self.injected[position],
                 ended: self.ended[position],
                 cut_short: self.cut_short[position],
                 count,
@@ -256,7 +257,7 @@ impl Engine {
                 while_awaited,
             }
         };
-        self.plan.faults.iter().enumerate().map(bites).collect()
+        self.plan.faults.iter().enumerate().map(hits).collect()
     }
 
     /// Returns the random number stream of a link fault for one pair of groups.
@@ -264,13 +265,13 @@ impl Engine {
     /// The stream is derived from the fault's content instead of its position, so removing a
     /// different fault from the plan does not change it. Equal faults are distinguished by how many
     /// precede them.
-    fn chance_of(&self, fault: usize, pair: usize) -> Chance {
+    fn rng_of(&self, fault: usize, pair: usize) -> SimRng {
         let (before, rest) = self.plan.faults.split_at(fault);
         let equal_before = before.iter().filter(|other| **other == rest[0]).count();
         let which = (&rest[0], equal_before);
         match self.again[fault] {
-            0 => Chance::new(self.seed, &("fault", which, pair)),
-            again => Chance::new(self.seed, &("fault", which, pair, again)),
+            0 => SimRng::new(self.seed, &("fault", which, pair)),
+            again => SimRng::new(self.seed, &("fault", which, pair, again)),
         }
     }
 }
@@ -289,7 +290,7 @@ pub fn begin<E>(host: &mut dyn Host<Error = E>) {
     host.later(Time::ZERO + plan.heal_at, ScheduledAction::Heal);
     if host.is_disturbed() {
         for slot in 0..host.engine().nodes {
-            host.report(slot, HostEvent::Afflicted);
+            host.report(slot, HostEvent::FaultStarted);
         }
     }
 }
@@ -302,7 +303,7 @@ pub fn begin<E>(host: &mut dyn Host<Error = E>) {
 pub fn come_due<E>(host: &mut dyn Host<Error = E>, due: ScheduledAction) -> Result<(), E> {
     match due {
         ScheduledAction::Strike { fault, subject } => strike(host, fault, subject),
-        ScheduledAction::Relief { strike } => end_fault(host, strike),
+        ScheduledAction::End { strike } => end_fault(host, strike),
         ScheduledAction::Strobe { strike } => {
             strobe(host, strike);
             Ok(())
@@ -325,7 +326,7 @@ pub fn happened<E>(host: &mut dyn Host<Error = E>, trigger: Trigger, slot: usize
         let is_here = |host: &dyn Host<Error = E>| {
             // Peers can report the same events as servers, but the fault waits for a server.
             host.aim(&waiting.at, Some(slot)).contains(slot)
-                && (!trigger.is_told_by_servers()
+                && (!trigger.is_reported_by_servers()
                     || host.aim(&Target::Servers.into(), None).contains(slot))
         };
         if waiting.trigger != trigger || !is_here(host) {
@@ -364,7 +365,7 @@ fn strike<E>(
     let strike = engine.strikes;
     engine.strikes += 1;
     let mut resets = Vec::new();
-    let (touched, struck) = match kind.does() {
+    let (touched, injected) = match kind.does() {
         FaultAction::ToNodes(targets, what) => {
             let set = aim_at_all(host, targets, subject);
             (set.clone(), Some((set, what)))
@@ -387,29 +388,29 @@ fn strike<E>(
     if touched.is_empty() {
         return Ok(());
     }
-    host.engine_mut().struck[fault].get_or_insert(now);
+    host.engine_mut().injected[fault].get_or_insert(now);
     host.engine_mut().subject = subject;
     host.begins(fault, &touched);
     for (of, heard_by) in &resets {
         let closed = host.reset_connections(of, heard_by);
-        host.engine_mut().bite_often(fault, closed);
+        host.engine_mut().record_hits(fault, closed);
     }
     let active = ActiveFault {
         fault,
         since: now,
         touched: touched.clone(),
-        struck: struck.clone(),
+        injected: injected.clone(),
         displaced: false,
     };
     host.engine_mut().active.insert(strike, active);
     if let FaultDuration::For(duration) = kind.lasting() {
-        host.later(host.now() + duration, ScheduledAction::Relief { strike });
+        host.later(host.now() + duration, ScheduledAction::End { strike });
     }
     for slot in touched.slots() {
-        host.report(slot, HostEvent::Afflicted);
+        host.report(slot, HostEvent::FaultStarted);
     }
-    let Some((struck, what)) = struck else { return Ok(()) };
-    for slot in struck.slots() {
+    let Some((injected, what)) = injected else { return Ok(()) };
+    for slot in injected.slots() {
         host.begin_at(slot, fault, what)?;
         if let Some(by) = what.clock_is_off_by(false) {
             host.set_clock(slot, fault, by);
@@ -467,8 +468,8 @@ fn put_rules<E>(
         }
         touched.add_all(&from);
         touched.add_all(&to);
-        let chance = host.engine().chance_of(fault, pair);
-        host.put_rule(LinkRule { strike, fault, from, to, policy, chance });
+        let rng = host.engine().rng_of(fault, pair);
+        host.put_rule(LinkRule { strike, fault, from, to, policy, rng });
     }
     touched
 }
@@ -478,7 +479,7 @@ fn end_fault<E>(host: &mut dyn Host<Error = E>, strike: u64) -> Result<(), E> {
     let now = host.now();
     let engine = host.engine_mut();
     let Some(active) = engine.active.remove(&strike) else { return Ok(()) };
-    let ActiveFault { fault, since, touched, struck, displaced } = active;
+    let ActiveFault { fault, since, touched, injected, displaced } = active;
     engine.ended[fault] = Some(now);
     let Fault { when, kind } = &engine.plan.faults[fault];
     if let FaultDuration::For(whole) = kind.lasting()
@@ -491,9 +492,9 @@ fn end_fault<E>(host: &mut dyn Host<Error = E>, strike: u64) -> Result<(), E> {
     }
     host.ends(fault);
     host.lift_rules(strike);
-    if let Some((struck, what)) = struck {
+    if let Some((injected, what)) = injected {
         let back = what.clock_is_off_by(displaced).map(SignedDuration::reversed);
-        for slot in struck.slots() {
+        for slot in injected.slots() {
             if let Some(by) = back {
                 host.set_clock(slot, fault, by);
             }
@@ -501,7 +502,7 @@ fn end_fault<E>(host: &mut dyn Host<Error = E>, strike: u64) -> Result<(), E> {
         }
     }
     for slot in touched.slots() {
-        host.report(slot, HostEvent::Relieved);
+        host.report(slot, HostEvent::FaultEnded);
     }
     Ok(())
 }
@@ -509,12 +510,12 @@ fn end_fault<E>(host: &mut dyn Host<Error = E>, strike: u64) -> Result<(), E> {
 /// If the fault is a clock strobe, toggles the offset of its clocks and schedules the next jump.
 fn strobe<E>(host: &mut dyn Host<Error = E>, strike: u64) {
     let Some(active) = host.engine_mut().active.get_mut(&strike) else { return };
-    let Some((_, NodeFault::ClockStrobes { by, every })) = active.struck else { return };
+    let Some((_, NodeFault::ClockStrobes { by, every })) = active.injected else { return };
     active.displaced = !active.displaced;
-    let ActiveFault { fault, struck, displaced, .. } = active.clone();
-    let Some((struck, _)) = struck else { return };
+    let ActiveFault { fault, injected, displaced, .. } = active.clone();
+    let Some((injected, _)) = injected else { return };
     let by = if displaced { by } else { by.reversed() };
-    for slot in struck.slots() {
+    for slot in injected.slots() {
         host.set_clock(slot, fault, by);
     }
     host.later(host.now() + every, ScheduledAction::Strobe { strike });

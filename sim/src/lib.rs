@@ -6,7 +6,7 @@
 //! node. Verdicts, metrics, the trace and the trace hash are all computed from the resulting stream
 //! of observations.
 //!
-//! A run's random decisions can be [recorded](write_down) as a [`Schedule`] and [replayed](play)
+//! A run's random decisions can be [recorded](record_schedule) as a [`Schedule`] and [replayed](replay)
 //! without the seed.
 //!
 //! ```
@@ -23,10 +23,8 @@ pub mod after_pause;
 pub mod aim;
 pub mod bounds;
 mod budget;
-pub mod chance;
 pub mod clock;
 mod coverage;
-#[doc(hidden)]
 pub mod explore;
 pub mod fault;
 pub mod fault_engine;
@@ -42,11 +40,11 @@ pub mod owners;
 pub mod plan;
 pub mod queue;
 mod resolution;
+pub mod rng;
 mod run;
 mod runtime;
 pub mod schedule;
 pub mod sessions;
-pub use locklab_core::text;
 mod stop;
 pub mod survey;
 mod target;
@@ -55,9 +53,9 @@ pub mod updates;
 mod world;
 
 pub use after_pause::AfterPause;
-pub use budget::least_memory;
+pub use budget::min_memory;
 pub use outcome::RunOutcome;
 pub use plan::Plan;
-pub use run::{Recording, Simulator, play, run, write_down};
+pub use run::{Recording, Simulator, record_schedule, replay, run};
 pub use schedule::Schedule;
 pub use stop::{resume_runs, runs_are_stopped, stop_all_runs};

@@ -3,12 +3,12 @@
 //! Rules installed by faults are applied first (cuts, then loss, then duplication and delay),
 //! followed by the link's base settings.
 
-use crate::chance::Chance;
 use crate::fault::{LinkFault, Target, Targets};
 use crate::network::{Delay, Network, Topology};
 use crate::node_set::NodeSet;
 use crate::outcome::Fate;
-use locklab_core::id::{NodeId, ServerId};
+use crate::rng::SimRng;
+use locklab_contract::id::{NodeId, ServerId};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -29,12 +29,12 @@ pub struct LinkRule {
     /// What happens to the messages.
     pub policy: LinkFault,
     /// Its random number stream.
-    pub chance: Chance,
+    pub rng: SimRng,
 }
 
 /// The behaviour of a link without faults.
 #[derive(Clone, Copy, Debug)]
-pub struct LinkQuality {
+pub(crate) struct LinkQuality {
     /// The one-way message delay.
     pub delay: Delay,
     /// The percentage of messages that are lost.
@@ -109,7 +109,7 @@ impl Links {
 
     /// Returns the behaviour of a link without faults.
     #[inline(always)]
-    pub fn quality(&self, from: usize, to: usize) -> LinkQuality {
+    pub(crate) fn quality(&self, from: usize, to: usize) -> LinkQuality {
         let fits = |(senders, receivers, _): &&(NodeSet, NodeSet, LinkQuality)| {
             senders.contains(from) && receivers.contains(to)
         };
@@ -133,61 +133,60 @@ impl Links {
         self.rules.iter().filter(takes).map(|rule| rule.fault)
     }
 
-    /// Decides whether and when a message that is sent now arrives. `chance` is the sender's random
-    /// number stream, and `bite` is called for each fault that affects the message.
+    /// Decides whether and when a message that is sent now arrives. `rng` is the sender's random
+    /// number stream, and `record_hit` is called for each fault that affects the message.
     #[inline(always)]
     pub fn fate(
         &mut self,
         from: usize,
         to: usize,
-        chance: &mut Chance,
-        mut bite: impl FnMut(usize),
+        rng: &mut SimRng,
+        mut record_hit: impl FnMut(usize),
     ) -> Fates {
         let quality = self.quality(from, to);
-        let mut delay = quality.delay.sample(chance);
-        let lost = chance.percent(quality.loss_percent);
-        let mut copy =
-            chance.percent(quality.duplicate_percent).then(|| quality.delay.sample(chance));
+        let mut delay = quality.delay.sample(rng);
+        let lost = rng.percent(quality.loss_percent);
+        let mut copy = rng.percent(quality.duplicate_percent).then(|| quality.delay.sample(rng));
         let mut fate = if lost { Some(Fate::Lost) } else { None };
         for rule in &mut self.rules {
             if !rule.from.contains(from) || !rule.to.contains(to) {
                 continue;
             }
-            let bites = match rule.policy {
+            let hits = match rule.policy {
                 LinkFault::Cut => {
                     fate = Some(Fate::Cut);
                     true
                 }
                 LinkFault::Loss { percent } => {
-                    let lost = rule.chance.percent(percent);
+                    let lost = rule.rng.percent(percent);
                     if lost {
                         fate = fate.or(Some(Fate::Lost));
                     }
                     lost
                 }
                 LinkFault::Duplicate { percent } => {
-                    let doubled = rule.chance.percent(percent);
+                    let doubled = rule.rng.percent(percent);
                     if doubled {
-                        copy = Some(quality.delay.sample(&mut rule.chance));
+                        copy = Some(quality.delay.sample(&mut rule.rng));
                     }
                     doubled
                 }
                 // Only the sender knows which messages are renewals; see `renewal_losses`.
                 LinkFault::RenewalLoss => false,
                 LinkFault::Delay(by) => {
-                    delay += by.sample(&mut rule.chance);
+                    delay += by.sample(&mut rule.rng);
                     true
                 }
                 LinkFault::Reorder { percent, by } => {
-                    let held_back = rule.chance.percent(percent);
+                    let held_back = rule.rng.percent(percent);
                     if held_back {
-                        delay += rule.chance.duration(Duration::ZERO, by);
+                        delay += rule.rng.duration(Duration::ZERO, by);
                     }
                     held_back
                 }
             };
-            if bites {
-                bite(rule.fault);
+            if hits {
+                record_hit(rule.fault);
             }
         }
         fate.map_or(Ok((delay, copy)), Err)

@@ -10,9 +10,9 @@ mod over_time;
 
 pub use over_time::{LoadOverTime, SecondLoad};
 
-use crate::chance::Chance;
-use locklab_core::id::NodeId;
-use locklab_core::time::Time;
+use crate::rng::SimRng;
+use locklab_contract::id::NodeId;
+use locklab_contract::time::Time;
 use std::time::Duration;
 
 /// The load of one server in a run with service times.
@@ -32,7 +32,7 @@ pub struct ServerLoad {
 #[derive(Debug)]
 pub(crate) struct Station {
     /// The random number stream of service times.
-    pub(crate) chance: Chance,
+    pub(crate) rng: SimRng,
     load: ServerLoad,
     busy_since: Option<Time>,
     /// Its busy time in each second.
@@ -48,7 +48,7 @@ pub(crate) struct Station {
 impl Station {
     pub(crate) fn new(id: NodeId, seed: u64) -> Self {
         Self {
-            chance: Chance::new(seed, &("service", id)),
+            rng: SimRng::new(seed, &("service", id)),
             load: ServerLoad::default(),
             busy_since: None,
             busy: Vec::new(),
@@ -120,7 +120,7 @@ impl Station {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use locklab_core::id::ServerId;
+    use locklab_contract::id::ServerId;
 
     fn station() -> Station {
         Station::new(ServerId(1).into(), 1)

@@ -9,8 +9,8 @@ pub use crate::resolution::{rounded, second_of};
 use crate::load::{LoadOverTime, ServerLoad};
 use crate::resolution::LAST_SECOND;
 use crate::updates::Updates;
+use locklab_contract::time::{Time, nanos};
 use locklab_core::spec::JobCounts;
-use locklab_core::time::{Time, nanos};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -128,7 +128,7 @@ pub struct Durations {
 
 impl Durations {
     /// Adds a duration.
-    pub fn add(&mut self, duration: Duration) {
+    pub(crate) fn add(&mut self, duration: Duration) {
         if self.exact.len() == EXACT {
             for duration in self.exact.drain(..) {
                 *self.rounded.entry(rounded(duration)).or_default() += 1;

@@ -6,10 +6,10 @@ mod delay;
 mod topology;
 
 pub use delay::Delay;
-pub use topology::{KnownTopology, RoundTrips, Topology};
+pub use topology::{KnownTopology, RoundTrips, Topology, TopologyError};
 
 use crate::target::Targets;
-use locklab_core::text::percent;
+use locklab_contract::text::percent;
 use serde::{Deserialize, Serialize};
 
 /// The behaviour of the network without faults.

@@ -21,12 +21,12 @@ impl NodeSet {
     }
 
     /// Returns true if the set has no members.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         !self.0.contains(&true)
     }
 
     /// Adds the members of another set.
-    pub fn add_all(&mut self, other: &Self) {
+    pub(crate) fn add_all(&mut self, other: &Self) {
         self.0.resize(self.0.len().max(other.0.len()), false);
         other.slots().for_each(|slot| self.add(slot));
     }

@@ -6,20 +6,20 @@ use crate::budget::memory_of;
 use crate::coverage::CoverageRecorder;
 use crate::fault::Fault;
 use crate::measures::Measures;
-use crate::outcome::{Bites, RunOutcome, Situation, TraceEntry, TraceEvent, never_felt};
+use crate::outcome::{Hits, RunOutcome, Situation, TraceEntry, TraceEvent, ineffective_fault};
 use crate::plan::Plan;
 use crate::trace::Trace;
 use crate::updates::UpdateCounter;
-use locklab_core::application::{Arrivals, Purpose};
-use locklab_core::contract::{
+use locklab_contract::application::{Arrivals, Purpose};
+use locklab_contract::contract::{
     Event, HostEvent, LockEvent, Observation, Role, Semantics, ServerView, StorageEvent, Trigger,
     WorkEvent,
 };
-use locklab_core::id::{ClientId, LockId, NodeId, ServerId};
+use locklab_contract::id::{ClientId, LockId, NodeId, ServerId};
+use locklab_contract::stable_hash::StableHasher;
+use locklab_contract::time::Time;
 use locklab_core::spec::linearizable::Budget;
 use locklab_core::spec::{Goals, MonitorSettings, Monitors, Verdict};
-use locklab_core::stable_hash::StableHasher;
-use locklab_core::time::Time;
 use std::collections::{BTreeMap, VecDeque};
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
@@ -235,7 +235,7 @@ impl Observer {
 
     /// Adds a fault of this kind, injected in the current situation, to the run's coverage.
     pub fn cover_fault(&mut self, kind: &'static str) {
-        self.watched.struck(kind, self.standing());
+        self.watched.injected(kind, self.standing());
     }
 
     /// Returns the current situation of the run.
@@ -349,7 +349,7 @@ impl Observer {
     }
 
     /// Ends the run. If a fault had no effect, guarantees that held become not exercised.
-    pub fn finish(mut self, seed: u64, steps: u64, end: Time, bites: Vec<Bites>) -> RunOutcome {
+    pub fn finish(mut self, seed: u64, steps: u64, end: Time, hits: Vec<Hits>) -> RunOutcome {
         let waiting = std::mem::take(&mut self.waiting).into_iter().flatten();
         let arrivals = std::mem::take(&mut self.arrivals).into_iter().flatten();
         for since in waiting.chain(arrivals) {
@@ -358,7 +358,7 @@ impl Observer {
         self.measures.updates = self.updates.counts;
         self.measures.jobs = self.monitors.jobs();
         let mut verdicts = self.monitors.verdicts(end);
-        if let Some(reason) = never_felt(&bites) {
+        if let Some(reason) = ineffective_fault(&hits) {
             for verdict in verdicts.values_mut().filter(|verdict| **verdict == Verdict::Held) {
                 *verdict = Verdict::not_exercised(reason.clone());
             }
@@ -371,7 +371,7 @@ impl Observer {
             verdicts,
             goals: self.goals.reached().clone(),
             measures: self.measures,
-            bites,
+            hits,
             coverage: self.watched.coverage(),
             trace: self.trace.map(Trace::finish).unwrap_or_default(),
         }

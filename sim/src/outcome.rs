@@ -2,10 +2,11 @@
 
 use crate::fault::FaultSpec;
 use crate::measures::Measures;
-use locklab_core::contract::{Guarantee, Observation, Trigger};
-use locklab_core::id::{NodeId, ServerId};
-use locklab_core::spec::{Goal, Verdict};
-use locklab_core::time::Time;
+use locklab_contract::contract::{Guarantee, Observation, Trigger};
+use locklab_contract::goal::Goal;
+use locklab_contract::id::{NodeId, ServerId};
+use locklab_contract::time::Time;
+use locklab_core::spec::Verdict;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
@@ -28,7 +29,7 @@ pub struct RunOutcome {
     /// The run's metrics.
     pub measures: Measures,
     /// The effect of each planned fault, in plan order.
-    pub bites: Vec<Bites>,
+    pub hits: Vec<Hits>,
     /// The run's coverage.
     pub coverage: Coverage,
     /// The events of the run if a trace was requested, and empty otherwise.
@@ -37,11 +38,11 @@ pub struct RunOutcome {
 
 /// The effect of one fault of the plan.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub struct Bites {
+pub struct Hits {
     /// The name of its kind.
     pub kind: &'static str,
     /// When it was first injected, if ever.
-    pub struck: Option<Time>,
+    pub injected: Option<Time>,
     /// When it last ended; `None` if it was never injected or is permanent.
     pub ended: Option<Time>,
     /// Its actual duration, if it was healed early.
@@ -73,7 +74,7 @@ impl fmt::Display for TruncatedFault {
     }
 }
 
-impl Bites {
+impl Hits {
     /// Returns true if its start and end appear as events of the affected nodes.
     pub fn is_reported_by_nodes(&self) -> bool {
         FaultSpec::named(self.kind).is_some_and(|kind| kind.reported_by_nodes)
@@ -84,7 +85,7 @@ impl Bites {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Coverage {
     /// The situations in which each kind of fault was injected.
-    pub struck: BTreeSet<(&'static str, Situation)>,
+    pub injected: BTreeSet<(&'static str, Situation)>,
     /// The sequences of three consecutive trigger events that occurred.
     pub sequences: BTreeSet<[Trigger; 3]>,
 }
@@ -101,11 +102,11 @@ pub struct Situation {
 }
 
 /// Describes the first planned fault that had no effect, if any. Such a run does not count as held.
-pub fn never_felt(bites: &[Bites]) -> Option<String> {
-    let position = bites.iter().position(|bites| bites.count == 0)?;
-    let Bites { kind, struck, .. } = &bites[position];
+pub fn ineffective_fault(hits: &[Hits]) -> Option<String> {
+    let position = hits.iter().position(|hits| hits.count == 0)?;
+    let Hits { kind, injected, .. } = &hits[position];
     let number = position + 1;
-    Some(match struck {
+    Some(match injected {
         Some(at) => format!("fault {number} ({kind}) was injected at {at} but had no effect"),
         None => format!("fault {number} ({kind}) was never injected"),
     })
@@ -167,6 +168,9 @@ pub enum TraceEvent {
         nodes: Vec<NodeId>,
         /// A description of the fault.
         what: String,
+        /// True if this is a later effect of the fault: a node panics because of the data that the
+        /// fault destroyed, which counts as a crash.
+        is_panic: bool,
     },
     /// A fault of the plan ends.
     FaultEnds {

@@ -1,8 +1,8 @@
 //! Tracks server-side lock ownership as the servers take steps.
 
-use locklab_core::account::Account;
-use locklab_core::contract::{Event, LeaseEvent, ServerView};
-use locklab_core::id::{ClientId, LockId, Owner};
+use locklab_contract::account::Account;
+use locklab_contract::contract::{Event, LeaseEvent, ServerView};
+use locklab_contract::id::{ClientId, LockId, Owner};
 
 /// With up to this many locks, all owners are checked after every server step. With more, a step
 /// checks the locks that it reports, and every [`CHECK_INTERVAL`]-th step checks all.
@@ -20,7 +20,7 @@ const COST_OF_A_STEP: u64 = 64;
 pub struct OwnerTracker {
     account: Account,
     /// The lease event that a server is reporting while the faults that it triggers are injected.
-    told: Option<LeaseEvent>,
+    reported: Option<LeaseEvent>,
 }
 
 impl OwnerTracker {
@@ -33,22 +33,22 @@ impl OwnerTracker {
     }
 
     /// Records the lease event that a server is reporting, or `None` when it has finished.
-    pub fn tells(&mut self, told: Option<LeaseEvent>) {
-        self.told = told;
+    pub(crate) fn set_reported(&mut self, reported: Option<LeaseEvent>) {
+        self.reported = reported;
     }
 
     /// Returns the ownership changes of the lock that a server reported on. `is_pending` returns
     /// whether some server has yet to report an event, because it is waiting for its disk or is
     /// paused in the middle of a step.
-    pub fn hear(
+    pub fn on_lease_event(
         &mut self,
         servers: &dyn ServerView,
-        told: LeaseEvent,
+        reported: LeaseEvent,
         is_pending: impl Fn(&Event) -> bool,
     ) -> Vec<Event> {
         let mut changes = Vec::new();
-        let ran_out = ran_out(Some(told), is_pending);
-        self.account.hear(servers, told, &ran_out, &mut |event| changes.push(event));
+        let ran_out = ran_out(Some(reported), is_pending);
+        self.account.on_lease_event(servers, reported, &ran_out, &mut |event| changes.push(event));
         changes
     }
 
@@ -61,7 +61,7 @@ impl OwnerTracker {
 
     /// Returns the owners as of the last check. Most steps leave them
     /// [up to date](Account::is_up_to_date).
-    pub fn account(&self) -> &Account {
+    pub(crate) fn account(&self) -> &Account {
         &self.account
     }
 
@@ -73,7 +73,7 @@ impl OwnerTracker {
         is_pending: impl Fn(&Event) -> bool,
     ) -> Vec<Event> {
         let mut changes = Vec::new();
-        let ran_out = ran_out(self.told, is_pending);
+        let ran_out = ran_out(self.reported, is_pending);
         self.account.look_at_all(servers, locks, &ran_out, &mut |event| changes.push(event));
         changes
     }
@@ -81,11 +81,11 @@ impl OwnerTracker {
 
 /// Returns true if a server has reported, or is about to report, that an owner's lease expired.
 fn ran_out(
-    told: Option<LeaseEvent>,
+    reported: Option<LeaseEvent>,
     is_pending: impl Fn(&Event) -> bool,
 ) -> impl Fn(LockId, Owner) -> bool {
     move |lock, owner| {
         let expired = LeaseEvent::Expired { lock, owner };
-        told == Some(expired) || is_pending(&Event::Lease(expired))
+        reported == Some(expired) || is_pending(&Event::Lease(expired))
     }
 }

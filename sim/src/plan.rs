@@ -3,9 +3,9 @@
 use crate::after_pause::AfterPause;
 use crate::fault::Fault;
 use crate::network::{Delay, Network};
-use locklab_core::application::Workload;
-use locklab_core::contract::Fencing;
-use locklab_core::id::NodeId;
+use locklab_contract::application::Workload;
+use locklab_contract::contract::Fencing;
+use locklab_contract::id::NodeId;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -43,16 +43,16 @@ pub struct Plan {
     /// The progress bound: how soon after the heal a waiting client must be granted the lock.
     pub progress_bound: Duration,
     /// The event limit. A run stops at the limit, and guarantees not yet violated are unknown.
-    pub most_events: u64,
+    pub max_events: u64,
     /// The limit on estimated memory use, in MiB.
-    pub most_memory: u64,
+    pub max_memory: u64,
 }
 
 /// The default event limit: about one simulated day of a busy replicated log.
-pub const MOST_EVENTS: u64 = 50_000_000;
+pub(crate) const MAX_EVENTS: u64 = 50_000_000;
 
 /// The default memory limit, in MiB. A replicated log with ten thousand clients uses a fifth of it.
-pub const MOST_MEMORY: u64 = 1_024;
+pub(crate) const MAX_MEMORY: u64 = 1_024;
 
 impl Plan {
     /// Returns the time that a sync of this node takes.
@@ -80,8 +80,8 @@ impl Default for Plan {
             heal_at: Duration::from_secs(30),
             settle: Duration::from_secs(45),
             progress_bound: Duration::from_secs(30),
-            most_events: MOST_EVENTS,
-            most_memory: MOST_MEMORY,
+            max_events: MAX_EVENTS,
+            max_memory: MAX_MEMORY,
         }
     }
 }

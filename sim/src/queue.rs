@@ -7,7 +7,7 @@
 //! comparison. Buckets are linked lists through the slab, so the wheel does not allocate and stays
 //! in cache.
 
-use locklab_core::time::Time;
+use locklab_contract::time::Time;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::num::NonZeroU64;
@@ -83,17 +83,17 @@ impl<T> Queue<T> {
     }
 
     /// Returns the number of queued events.
-    pub fn waiting(&self) -> usize {
+    pub(crate) fn waiting(&self) -> usize {
         self.slots.len() - self.free.len()
     }
 
     /// Iterates over the queued events in an arbitrary but deterministic order.
-    pub fn iter(&self) -> impl Iterator<Item = &T> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &T> {
         self.slots.iter().flatten()
     }
 
     /// Iterates mutably over the queued events.
-    pub fn waiting_mut(&mut self) -> impl Iterator<Item = &mut T> {
+    pub(crate) fn waiting_mut(&mut self) -> impl Iterator<Item = &mut T> {
         self.slots.iter_mut().flatten()
     }
 }
@@ -204,7 +204,7 @@ impl Wheel {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::chance::Chance;
+    use crate::rng::SimRng;
 
     #[test]
     fn events_are_ordered_by_time_and_then_by_insertion() {
@@ -235,14 +235,14 @@ mod tests {
     #[test]
     fn the_wheel_agrees_with_a_heap() {
         for seed in 0..20 {
-            let mut chance = Chance::new(seed, &"queue");
+            let mut rng = SimRng::new(seed, &"queue");
             let mut queue = Queue::default();
             let mut heap = BinaryHeap::new();
             let mut now = Time::ZERO;
             for number in 0..20_000_u64 {
-                if chance.below(100) < 52 {
-                    let power = chance.below(35);
-                    let at = Time(now.0 + chance.below(1 << power));
+                if rng.below(100) < 52 {
+                    let power = rng.below(35);
+                    let at = Time(now.0 + rng.below(1 << power));
                     queue.push(at, number);
                     heap.push(Reverse((at, number)));
                 } else {

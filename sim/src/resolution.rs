@@ -1,6 +1,6 @@
 //! Bucketing for metrics: times by second, durations by rounded length.
 
-use locklab_core::time::Time;
+use locklab_contract::time::Time;
 
 pub(crate) const SECOND: u64 = 1_000_000_000;
 

@@ -11,9 +11,9 @@ use crate::schedule::Schedule;
 use crate::survey::Survey;
 use crate::trace::Trace;
 use crate::world::World;
-use locklab_core::contract::{Erased, Protocol};
-use locklab_core::system::SystemBuilder;
-use locklab_core::time::Time;
+use locklab_contract::contract::{Erased, Protocol};
+use locklab_contract::system::SystemBuilder;
+use locklab_contract::time::Time;
 use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
 use std::thread::JoinHandle;
@@ -26,7 +26,7 @@ pub enum Recording<'a> {
     Everything,
     /// Streams each event to this listener, in order, using constant memory. The listener can stop
     /// the recording.
-    Told(&'a mut dyn FnMut(TraceEntry) -> ControlFlow<()>),
+    Streamed(&'a mut dyn FnMut(TraceEntry) -> ControlFlow<()>),
 }
 
 /// Simulates one run. The same protocol, plan and seed always give the same outcome.
@@ -38,24 +38,24 @@ pub fn run<P: Protocol>(protocol: &P, plan: &Plan, seed: u64, record: Recording<
 }
 
 /// Like [`run`], but also records the run's random decisions.
-pub fn write_down<P: Protocol>(
+pub fn record_schedule<P: Protocol>(
     protocol: &P,
     plan: &Plan,
     seed: u64,
     record: Recording<'_>,
 ) -> (RunOutcome, Schedule) {
-    Simulator::new(protocol.clone()).write_down(plan, seed, record)
+    Simulator::new(protocol.clone()).record_schedule(plan, seed, record)
 }
 
 /// Replays a schedule without a seed, using defaults for any missing decisions. The outcome's seed
 /// is 0.
-pub fn play<P: Protocol>(
+pub fn replay<P: Protocol>(
     protocol: &P,
     plan: &Plan,
     schedule: &Schedule,
     record: Recording<'_>,
 ) -> RunOutcome {
-    Simulator::new(protocol.clone()).play(plan, schedule, record)
+    Simulator::new(protocol.clone()).replay(plan, schedule, record)
 }
 
 /// A simulator for one lock, with the lock's type erased.
@@ -85,22 +85,22 @@ impl Simulator {
 
     /// See [`run`].
     pub fn run(&self, plan: &Plan, seed: u64, record: Recording<'_>) -> RunOutcome {
-        self.played(plan, seed, record, DecisionSource::Drawn).0
+        self.execute(plan, seed, record, DecisionSource::Drawn).0
     }
 
-    /// See [`write_down`].
-    pub fn write_down(
+    /// See [`record_schedule`].
+    pub fn record_schedule(
         &self,
         plan: &Plan,
         seed: u64,
         record: Recording<'_>,
     ) -> (RunOutcome, Schedule) {
-        self.played(plan, seed, record, DecisionSource::WrittenDown)
+        self.execute(plan, seed, record, DecisionSource::Recorded)
     }
 
-    /// See [`play`].
-    pub fn play(&self, plan: &Plan, schedule: &Schedule, record: Recording<'_>) -> RunOutcome {
-        self.played(plan, 0, record, DecisionSource::Scheduled(schedule.clone())).0
+    /// See [`replay`].
+    pub fn replay(&self, plan: &Plan, schedule: &Schedule, record: Recording<'_>) -> RunOutcome {
+        self.execute(plan, 0, record, DecisionSource::Scheduled(schedule.clone())).0
     }
 
     /// Returns the kinds of steps that [`run`](Self::run) takes in this period.
@@ -112,7 +112,6 @@ impl Simulator {
     }
 
     /// Like [`run`](Self::run), and [explores](crate::explore) the run.
-    #[doc(hidden)]
     pub fn explore(&self, plan: &Plan, seed: u64, exploration: Exploration) -> Explored {
         let (lock, plan) = (self.0.clone(), Arc::new(plan.clone()));
         let explore =
@@ -121,21 +120,21 @@ impl Simulator {
     }
 
     /// Executes a run, and forwards its trace.
-    fn played(
+    fn execute(
         &self,
         plan: &Plan,
         seed: u64,
         record: Recording<'_>,
-        chances: DecisionSource,
+        rngs: DecisionSource,
     ) -> (RunOutcome, Schedule) {
         match record {
-            Recording::Nothing => ended(self.spawn(plan, seed, None, chances)),
-            Recording::Everything => ended(self.spawn(plan, seed, Some(Trace::kept()), chances)),
-            Recording::Told(listener) => {
-                let (trace, heard) = Trace::heard();
-                let run = self.spawn(plan, seed, Some(trace), chances);
+            Recording::Nothing => ended(self.spawn(plan, seed, None, rngs)),
+            Recording::Everything => ended(self.spawn(plan, seed, Some(Trace::kept()), rngs)),
+            Recording::Streamed(listener) => {
+                let (trace, batches) = Trace::streamed();
+                let run = self.spawn(plan, seed, Some(trace), rngs);
                 // The loop owns the receiver, so the run notices when the loop ends.
-                for event in heard.into_iter().flatten() {
+                for event in batches.into_iter().flatten() {
                     if listener(event).is_break() {
                         break;
                     }
@@ -151,26 +150,26 @@ impl Simulator {
         plan: &Plan,
         seed: u64,
         trace: Option<Trace>,
-        chances: DecisionSource,
+        rngs: DecisionSource,
     ) -> JoinHandle<(RunOutcome, Schedule)> {
         let (lock, plan) = (self.0.clone(), Arc::new(plan.clone()));
-        let play = move |follower| {
+        let run = move |follower| {
             let world = World::new(&*lock, plan, seed, trace);
-            match chances {
+            match rngs {
                 DecisionSource::Drawn => world,
-                DecisionSource::WrittenDown => world.recording(),
+                DecisionSource::Recorded => world.recording(),
                 DecisionSource::Scheduled(schedule) => world.by_schedule(schedule),
             }
-            .play(follower)
+            .run(follower)
         };
-        std::thread::spawn(move || runtime::enter(play))
+        std::thread::spawn(move || runtime::enter(run))
     }
 }
 
 /// The source of a run's random decisions.
 enum DecisionSource {
     Drawn,
-    WrittenDown,
+    Recorded,
     Scheduled(Schedule),
 }
 
@@ -188,7 +187,7 @@ mod tests {
     use std::time::Duration;
 
     /// Returns faults that draw a random number for each message.
-    fn by_chance() -> Plan {
+    fn randomized_plan() -> Plan {
         let lasting = FaultDuration::For(Duration::from_secs(20));
         let (all, percent) = (Targets::default, 30);
         let by = Duration::from_millis(300);
@@ -205,11 +204,11 @@ mod tests {
     /// fault names that seed the streams. Another seed stands in for such a change here.
     #[test]
     fn a_replayed_schedule_does_not_depend_on_the_seed() {
-        let (lock, plan) = (Ttl::with(Policy::Watchdog), by_chance());
-        let (written, schedule) = write_down(&lock, &plan, 7, Recording::Nothing);
+        let (lock, plan) = (Ttl::with(Policy::Watchdog), randomized_plan());
+        let (written, schedule) = record_schedule(&lock, &plan, 7, Recording::Nothing);
         let with_seed = |seed| {
-            let chances = DecisionSource::Scheduled(schedule.clone());
-            Simulator::new(lock).played(&plan, seed, Recording::Nothing, chances).0.hash
+            let rngs = DecisionSource::Scheduled(schedule.clone());
+            Simulator::new(lock).execute(&plan, seed, Recording::Nothing, rngs).0.hash
         };
         assert_eq!(with_seed(0), written.hash);
         assert_eq!(with_seed(12_345), written.hash);

@@ -18,7 +18,7 @@ pub(crate) use plain::{Follower, enter};
 
 #[cfg(madsim)]
 mod madsim_runtime {
-    use locklab_core::time::Time;
+    use locklab_contract::time::Time;
 
     /// The maximum lag of the runtime's clock behind simulated time, in nanoseconds. Advancing it
     /// costs a tenth of an event, and only buggy code reads it.
@@ -43,19 +43,19 @@ mod madsim_runtime {
     }
 
     /// Runs the function in a new runtime.
-    pub(crate) fn enter<T>(play: impl FnOnce(Follower) -> T) -> T {
+    pub(crate) fn enter<T>(run: impl FnOnce(Follower) -> T) -> T {
         // The seed is fixed, because a replay from a schedule does not know the run's seed.
         let runtime = madsim::runtime::Runtime::with_seed_and_config(0, madsim::Config::default());
         runtime.block_on(async move {
             let clock = madsim::time::TimeHandle::current();
-            play(Follower { clock, now: Time::ZERO })
+            run(Follower { clock, now: Time::ZERO })
         })
     }
 }
 
 #[cfg(not(madsim))]
 mod plain {
-    use locklab_core::time::Time;
+    use locklab_contract::time::Time;
 
     /// A stub: without madsim, there is no runtime clock to advance.
     pub(crate) struct Follower;
@@ -65,7 +65,7 @@ mod plain {
     }
 
     /// Calls the function directly, without a runtime.
-    pub(crate) fn enter<T>(play: impl FnOnce(Follower) -> T) -> T {
-        play(Follower)
+    pub(crate) fn enter<T>(run: impl FnOnce(Follower) -> T) -> T {
+        run(Follower)
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! A seed reproduces a run only while the code consumes random numbers in the same way. A schedule
 //! records each decision by meaning instead: the third message from `c1` to `s1` arrives after 4
-//! ms; the second random wait of `c2` lasts 130 ms. A run [replayed](crate::play) from a schedule
+//! ms; the second random wait of `c2` lasts 130 ms. A run [replayed](crate::replay) from a schedule
 //! is therefore unaffected by changes to sampling elsewhere.
 //!
 //! A schedule may be partial. Missing decisions get deterministic defaults:
@@ -18,8 +18,8 @@
 //! A shrunk schedule is therefore short, often empty, and shows which random decisions a failure
 //! depends on.
 
-use crate::text::duration;
-use locklab_core::id::NodeId;
+use locklab_contract::id::NodeId;
+use locklab_contract::text::duration;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;

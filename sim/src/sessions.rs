@@ -3,8 +3,8 @@
 //! Adding them to the observation stream would change every trace hash. Instead, the host inspects
 //! server state after each step, and only while a fault is waiting for such an event.
 
-use locklab_core::contract::{Role, ServerView, Trigger};
-use locklab_core::id::{ClientId, NodeId, ServerId};
+use locklab_contract::contract::{Role, ServerView, Trigger};
+use locklab_contract::id::{ClientId, NodeId, ServerId};
 use std::collections::BTreeSet;
 
 /// The leaders and sessions at the last check.

@@ -12,10 +12,10 @@
 //! Variants and sizes are read from the values' `Hash` implementations, so a lock needs no extra
 //! code.
 
-use crate::chance::Chance;
+use crate::rng::SimRng;
 use crate::world::Explorer;
-use locklab_core::id::NodeId;
-use locklab_core::time::Time;
+use locklab_contract::id::NodeId;
+use locklab_contract::time::Time;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::hash::Hasher;
@@ -59,20 +59,20 @@ pub(crate) struct Surveyor {
     /// The size of each server's state after its latest write; zero if unknown.
     pub(crate) sizes: Vec<u64>,
     pub(crate) survey: Survey,
-    chance: Chance,
+    rng: SimRng,
 }
 
 impl Surveyor {
     pub(crate) fn new(period: Range<Time>, servers: usize, seed: u64) -> Self {
-        let chance = Chance::new(seed, &("survey", period.start.0));
+        let rng = SimRng::new(seed, &("survey", period.start.0));
         let (period, sizes) = (period.start..=period.end, vec![0; servers]);
-        Self { period, sent: Time::ZERO, explorer: None, sizes, survey: Survey::new(), chance }
+        Self { period, sent: Time::ZERO, explorer: None, sizes, survey: Survey::new(), rng }
     }
 
     pub(crate) fn add(&mut self, kind: u64, step: Step) {
         let known = self.survey.entry(kind).or_insert(StepKind { count: 0, sample: step });
         known.count += 1;
-        if self.chance.below(known.count) == 0 {
+        if self.rng.below(known.count) == 0 {
             known.sample = step;
         }
     }

@@ -1,7 +1,7 @@
 //! Fault targets: nodes selected by number, or by their role at injection time.
 
 use crate::names;
-use locklab_core::id::{ClientId, NodeId, ServerId};
+use locklab_contract::id::{ClientId, NodeId, ServerId};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fmt;
 use std::str::FromStr;

@@ -38,9 +38,9 @@ impl Trace {
     }
 
     /// Creates a trace that streams its events, and returns it with the receiver of the batches.
-    pub(crate) fn heard() -> (Self, Receiver<Vec<TraceEntry>>) {
-        let (listener, heard) = sync_channel(WAITING);
-        (Self { events: Vec::with_capacity(BATCH), listener: Some(listener) }, heard)
+    pub(crate) fn streamed() -> (Self, Receiver<Vec<TraceEntry>>) {
+        let (listener, batches) = sync_channel(WAITING);
+        (Self { events: Vec::with_capacity(BATCH), listener: Some(listener) }, batches)
     }
 
     /// Adds an event. Returns false if the receiver is gone.

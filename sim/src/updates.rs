@@ -3,7 +3,7 @@
 //! A write is based on the version that its writer read. Every write made since that version is
 //! missing from the new value and counts as lost.
 
-use locklab_core::id::{LockId, Version};
+use locklab_contract::id::{LockId, Version};
 use std::collections::BTreeMap;
 
 /// The writes that the storage applied.

@@ -32,7 +32,7 @@ use crate::fault_engine::{Engine, ScheduledAction};
 use crate::links::Links;
 use crate::load::Station;
 use crate::observer::Observer;
-use crate::outcome::{Bites, RunOutcome, TraceEvent};
+use crate::outcome::{Hits, RunOutcome, TraceEvent};
 use crate::owners::OwnerTracker;
 use crate::plan::Plan;
 use crate::queue::Queue;
@@ -44,11 +44,13 @@ use crate::survey::Surveyor;
 use crate::trace::Trace;
 use connections::Connections;
 use deadlines::Deadlines;
-use locklab_core::contract::{Event, Guarantee, StorageEvent, forgo_node_copies};
-use locklab_core::id::{ClientId, NodeId, ServerId};
+use locklab_contract::contract::{Event, Guarantee, StorageEvent, forgo_node_copies};
+use locklab_contract::id::{ClientId, NodeId, ServerId};
+use locklab_contract::system::{
+    AnySystem, MessageHandle, PendingEffect, SystemBuilder, TimerHandle,
+};
+use locklab_contract::time::{Time, nanos};
 use locklab_core::spec::Verdict;
-use locklab_core::system::{AnySystem, MessageHandle, PendingEffect, SystemBuilder, TimerHandle};
-use locklab_core::time::{Time, nanos};
 use node::NodeState;
 use orphans::Orphans;
 use script::Script;
@@ -172,24 +174,24 @@ impl World {
 
     /// Runs to the end, and returns the recorded or replayed schedule, if any. The runtime's clock
     /// is advanced before each event.
-    pub(crate) fn play(mut self, mut follower: Follower) -> (RunOutcome, Schedule) {
+    pub(crate) fn run(mut self, mut follower: Follower) -> (RunOutcome, Schedule) {
         let spent = self.run_until(&mut follower);
-        let bites = self.faults.bites();
-        self.conclude(spent, bites)
+        let hits = self.faults.hits();
+        self.conclude(spent, hits)
     }
 
     /// Computes the outcome of a run. `spent` is the reason why it stopped early, if it did.
-    fn conclude(mut self, spent: Option<EarlyEnd>, bites: Vec<Bites>) -> (RunOutcome, Schedule) {
+    fn conclude(mut self, spent: Option<EarlyEnd>, hits: Vec<Hits>) -> (RunOutcome, Schedule) {
         if let Some(reason) = self.panic.take() {
-            return self.fail(reason, bites);
+            return self.fail(reason, hits);
         }
         if let Some(spent) = spent {
             let reason = spent.reason(self.now, self.end);
-            return self.give_up(&reason, bites);
+            return self.give_up(&reason, hits);
         }
         assert_eq!(self.system.kept(), self.handles(), "a message or a write was not discarded");
         let end = self.end;
-        self.finish(end, bites)
+        self.finish(end, hits)
     }
 
     /// Starts the nodes and handles all events up to the end. Returns the reason if it stops earlier.
@@ -270,9 +272,9 @@ impl World {
     }
 
     /// Ends the run early. Every guarantee that was not violated so far is unknown.
-    fn give_up(self, reason: &str, bites: Vec<Bites>) -> (RunOutcome, Schedule) {
+    fn give_up(self, reason: &str, hits: Vec<Hits>) -> (RunOutcome, Schedule) {
         let now = self.now;
-        let (mut outcome, schedule) = self.finish(now, bites);
+        let (mut outcome, schedule) = self.finish(now, hits);
         for verdict in outcome.verdicts.values_mut().filter(|verdict| !verdict.is_broken()) {
             *verdict = Verdict::Unknown { reason: reason.to_owned() };
         }
@@ -302,10 +304,10 @@ impl World {
         }
     }
 
-    fn finish(mut self, end: Time, bites: Vec<Bites>) -> (RunOutcome, Schedule) {
+    fn finish(mut self, end: Time, hits: Vec<Hits>) -> (RunOutcome, Schedule) {
         self.observer.measures.servers = self.loads(end);
         let schedule = self.script.take().map(|script| script.into_schedule());
-        let mut outcome = self.observer.finish(self.seed, self.steps, end, bites);
+        let mut outcome = self.observer.finish(self.seed, self.steps, end, hits);
         // Prefer a violation with two actual holders, because it makes a clearer story.
         if let Some(violation) = self.deadlines.and_then(|it| it.violation)
             && !outcome.verdicts.get(&Guarantee::MutualExclusion).is_some_and(Verdict::is_broken)
@@ -344,7 +346,7 @@ impl World {
             return;
         }
         let standing = self.observer.standing();
-        self.faults.things_stand(standing.held, standing.awaited);
+        self.faults.set_lock_state(standing.held, standing.awaited);
         if let Some(trigger) = trigger {
             self.observer.watched.happened(trigger);
             if self.faults.waits_for_events() {

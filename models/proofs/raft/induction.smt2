@@ -5,6 +5,25 @@
 
 (define-fun current () Log (leader-log now (term after)))
 
+(set-info :prove (voters from))
+(set-info :prove (proposals from))
+
+; What the rules for membership say about the log.
+(define-fun lemma.majority () Bool
+  (forall ((q Servers)) (! (= (is-majority q) (is-quorum configuration q)) :pattern ((is-majority q)))))
+(set-info :prove (majority from voters))
+(set-info :given (majority))
+
+(define-fun lemma.safe-change () Bool
+  (forall ((k Index))
+    (! (=> (and (creates (term after) k) (<= k (last (log after))) (is-change (log after) k))
+           (and (was leader) (is-near configuration (command-at (log after) k))
+                (is-latest (log after) (changed-at before) (- k 1))
+                (<= (changed-at before) (commit before)) (has (log before) (commit before) (term after))))
+       :pattern ((command-at (log after) k)))))
+(set-info :prove (safe-change from voters proposals))
+(set-info :given (safe-change))
+
 (set-info :prove (ballots from candidates))
 (set-info :prove (candidates from ballots sorted-logs))
 

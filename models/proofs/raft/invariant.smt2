@@ -5,6 +5,16 @@
   (and (= (role (server w n)) r) (= (term (server w n)) t)))
 (define-fun carries ((w World) (m Message) (k Kind)) Bool (and (network w m) (= (kind m) k)))
 
+; A server's voters are in its log, and a change that a leader has proposed is safe to append.
+(define-fun invariant.voters ((w World)) Bool
+  (forall ((n Server)) (= (voters (server w n)) (logged-voters (server w n)))))
+(define-fun invariant.proposals ((w World)) Bool
+  (forall ((n Server))
+    (let ((s (server w n)))
+      (=> (and (= (role s) leader) (proposes s))
+          (and (differ-by-one (voters s) (proposal s))
+               (<= (changed-at s) (commit s)) (has (log s) (commit s) (term s)))))))
+
 ; A server has one ballot in a term, and a leader has the ballots of a majority. So a term has one leader.
 (define-fun invariant.ballots ((w World)) Bool
   (and (forall ((v Server) (t Int) (c Server))

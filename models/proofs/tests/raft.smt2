@@ -11,7 +11,6 @@
 (set-info :instance (define-fun has-read-index ((s State) (c Client)) Bool false))
 (set-info :instance (define-fun result ((s State) (c Command)) Int 0))
 (set-info :instance (define-fun opens ((s State) (i Index)) Bool false))
-(set-info :instance (define-fun proposes ((s State)) Bool false))
 (set-info :instance (define-fun snapshot ((s State)) Index 0))
 ; There are three servers. Command 1 removes s1 from the configuration.
 (set-info :instance (declare-datatype Server ((no-server) (s1) (s2) (s3))))
@@ -20,7 +19,7 @@
 (set-info :members (Server s1 s2 s3 no-server))
 (set-info :members (Servers s1-s2 s2-s3))
 (set-info :instance (define-fun member ((v Server) (q Servers)) Bool (or (= v s2) (= v (ite (= q s1-s2) s1 s3)))))
-(set-info :instance (define-fun is-later-change ((c Int)) Bool (= c 1)))
+(set-info :instance (define-fun is-configuration ((c Int)) Bool (= c 1)))
 (set-info :instance (define-fun is-quorum ((c Int) (q Servers)) Bool (or (distinct c 1) (= q s2-s3))))
 (set-info :instance (define-fun is-near ((c Int) (d Int)) Bool true))
 (set-info :per-step (is-majority))
@@ -77,11 +76,11 @@
   (has (log before) (commit after) (term before)) (<= (commit after) (last (log before)))))
 
 (set-info :weakening (|a leader may change membership before a commit in its term|
-  (has (log before) (commit before) (term after)) true))
+  (has (log after) (commit after) (term after)) true))
 (set-info :weakening (|a leader may change membership before the last change is committed|
-  (<= (changed-at before) (commit before)) true))
+  (<= (changed-at after) (commit after)) true))
 (set-info :weakening (|a leader may change membership by several servers|
-  (is-near configuration (command-at (log after) k)) true))
+  (= v w) true))
 
 ; With this weakening, the logs still agree, but the leader issues the same token twice.
 (set-info :weakening (|a token may be any committed index|
@@ -95,12 +94,9 @@
   (and (handles 4) (= self s1) (not crashes) (= (commit after) 1) (issues first 1))
   (and (handles 4) (= self s1) (= (commit after) 2) (issues second 1))))
 
-; In the proof, a log keeps all its entries, and there are no reads or sessions. Two assumptions
-; take the place of the rules for membership, which do not mention the entries of a log.
+; In the proof, a log keeps all its entries, and there are no reads or sessions.
 (set-info :unneeded (
   |a snapshot replaces only committed entries|
-  |a server uses the latest configuration in its log|
-  |membership changes by one server, after a commit in this term and of the last change|
   |a read waits for a broadcast that is sent after it arrives|
   |a read is answered only after a majority has answered its broadcast|
   |a leader reads only after a commit in its own term|
@@ -203,4 +199,10 @@
 
 ; A term never decreases.
 (set-info :tolerated (|a follower commits only what its leader has committed and matched|
+  ((= (term before) (term after)) (>= (term before) (term after)))))
+
+; A leader cannot become the leader of another term in one step.
+(set-info :tolerated (|a leader appends only the one configuration that it has proposed|
+  ((= (term before) (term after)) true)
+  ((= (term before) (term after)) (<= (term before) (term after)))
   ((= (term before) (term after)) (>= (term before) (term after)))))

@@ -1,13 +1,13 @@
 //! Configurations that check the storage without a lock.
 
 use crate::storage_only::StorageOnlyProtocol;
-use locklab_core::contract::{Fencing, Guarantee};
-use locklab_core::model::{Bounds, ModelConfig, ModelSize};
-use locklab_core::spec::Goal;
+use locklab_contract::contract::{Fencing, Guarantee};
+use locklab_contract::goal::Goal;
+use locklab_contract::model::{Bounds, ModelConfig, ModelSize};
 
 /// Returns the storage-only configurations of this size, or none if the size specifies a number of
 /// servers.
-pub fn storage_configs(size: ModelSize) -> Vec<ModelConfig<StorageOnlyProtocol>> {
+pub(crate) fn storage_configs(size: ModelSize) -> Vec<ModelConfig<StorageOnlyProtocol>> {
     if size.servers.is_some() {
         return Vec::new();
     }

@@ -7,10 +7,11 @@ use crate::reduction::{Reductions, storage};
 use crate::route::route;
 use crate::search::{SearchProgress, shortest_while};
 use crate::state_space::LockModel;
-use crate::story::tell;
-use locklab_core::contract::{Guarantee, Protocol};
-use locklab_core::model::{Bounds, ModelConfig};
-use locklab_core::spec::{Goal, Verdict};
+use crate::story::story_of;
+use locklab_contract::contract::{Guarantee, Protocol};
+use locklab_contract::goal::Goal;
+use locklab_contract::model::{Bounds, ModelConfig};
+use locklab_core::spec::{Verdict, ViolationCause};
 use stateright::{Checker, HasDiscoveries, Model};
 use std::time::Duration;
 
@@ -19,6 +20,7 @@ use std::time::Duration;
 const MAX_REFINEMENTS: usize = 3;
 
 /// The result of one search.
+#[derive(Default)]
 pub(super) struct Pass {
     pub(super) broken: Option<(Guarantee, CheckOutcome)>,
     pub(super) unique: usize,
@@ -30,11 +32,20 @@ pub(super) struct Pass {
     /// The guarantees that no path exercised, if the search was exhaustive.
     not_exercised: Vec<(Guarantee, String)>,
     exhausted: bool,
+    /// Why the search could not be carried out.
+    failure: Option<String>,
 }
 
 impl Pass {
+    pub(super) fn failed(reason: String) -> Self {
+        Self { failure: Some(reason), unique: 1, generated: 1, ..Self::default() }
+    }
+
     /// Returns the outcome for a guarantee that was not violated.
     pub(super) fn unbroken(&self, guarantee: Guarantee, bounds: &Bounds) -> CheckOutcome {
+        if let Some(reason) = self.failure.clone() {
+            return CheckOutcome::Failed { reason };
+        }
         let idle = self.not_exercised.iter().find(|(other, _)| *other == guarantee);
         match idle {
             _ if !self.exhausted => CheckOutcome::Stopped,
@@ -90,6 +101,10 @@ impl Searcher<'_> {
         reductions: Reductions,
     ) -> Result<Pass, Reductions> {
         let model = LockModel::reduced(config.clone(), reductions);
+        refuted(&model)?;
+        if let Some(reason) = model.prelude_failure() {
+            return Ok(Pass::failed(reason.to_owned()));
+        }
         for _ in 0..MAX_REFINEMENTS {
             let found = shortest_while(&model, self.limits.breadth, |now| self.keep_going(now));
             let is_decided = found.exhausted || found.broken.is_some();
@@ -190,18 +205,18 @@ fn coverage<P: Protocol>(
     let landmarks = landmarks.iter().enumerate().map(|(index, landmark)| LandmarkResult {
         name: landmark.name,
         found: model.has_passed(index),
-        story: paths.iter().find(|(other, _)| *other == index).map(|(_, path)| tell(model, path)),
+        story: paths
+            .iter()
+            .find(|(other, _)| *other == index)
+            .map(|(_, path)| story_of(model, path)),
     });
     Pass {
-        broken: None,
-        unique: 0,
-        generated: 0,
-        depth: 0,
         cuts: model.cuts().reached(),
         missed: goals.iter().copied().filter(|goal| !model.has_reached(*goal)).collect(),
         landmarks: landmarks.collect(),
         not_exercised: if exhausted { model.not_exercised() } else { Vec::new() },
         exhausted,
+        ..Pass::default()
     }
 }
 
@@ -210,10 +225,10 @@ fn violation<P: Protocol>(
     guarantee: Guarantee,
     path: &[SystemAction],
 ) -> (Guarantee, CheckOutcome) {
-    let reason = match model.verdict(path, guarantee) {
-        Verdict::Broken { reason, .. } => reason,
-        other => format!("{other:?}"),
+    let (reason, cause) = match model.verdict(path, guarantee) {
+        Verdict::Broken { reason, cause, .. } => (reason, cause),
+        other => (format!("{other:?}"), ViolationCause::Check),
     };
-    let (story, route) = (tell(model, path), route(model, path));
-    (guarantee, CheckOutcome::Broken { reason, story, route })
+    let (story, route) = (story_of(model, path), route(model, path));
+    (guarantee, CheckOutcome::Broken { reason, cause, story, route })
 }

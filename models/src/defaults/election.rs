@@ -9,9 +9,9 @@ use crate::reduction::Reductions;
 use crate::state::{MessageSlot, SystemState};
 use crate::state_space::LockModel;
 use crate::timing::{Timing, Untimed};
-use locklab_core::contract::{Erased, Protocol};
-use locklab_core::model::{ModelConfig, Prelude, PreludeStep};
-use locklab_core::spec::Goal;
+use locklab_contract::contract::{Erased, Protocol};
+use locklab_contract::goal::Goal;
+use locklab_contract::model::{ModelConfig, Prelude, PreludeStage};
 
 /// The number of times that each server's timers fire.
 const MAX_ROUNDS: usize = 12;
@@ -35,7 +35,6 @@ pub(super) struct Start {
 struct Path<'a> {
     model: &'a LockModel<Erased>,
     state: SystemState<<Untimed as Timing<Erased>>::Slot>,
-    steps: Vec<PreludeStep<Erased>>,
     has_grant: bool,
 }
 
@@ -43,20 +42,26 @@ struct Path<'a> {
 pub(super) fn start_of(config: &ModelConfig<Erased>) -> Option<Start> {
     let model = &LockModel::reduced(config.clone(), Reductions::NONE);
     let servers = config.setting.protocol.servers();
-    let mut path = Path { model, state: model.plain_begin(), steps: Vec::new(), has_grant: false };
+    let mut path = Path { model, state: model.plain_begin(), has_grant: false };
     path.deliver_all()?;
+    // The storage is the last node, and takes no part.
+    let idle = PreludeStage::among(&model.nodes()[..model.nodes().len() - 1]);
+    let mut stages = vec![idle.clone()];
     for turn in 0..MAX_ROUNDS * servers {
         // The client's first timer starts its request.
         if let Some(retries) = (0..=MAX_RETRIES).find(|it| path.can_grant(servers, it + 1)) {
             let about = "the servers have elected a leader".to_owned();
             return Some(Start {
-                prelude: (turn > 0).then_some(Prelude { about, steps: path.steps }),
+                prelude: (turn > 0).then_some(Prelude { about, stages }),
                 retries,
             });
         }
         let server = turn % servers;
         for timer in path.timers(server) {
-            path = path.after_timer(server, *timer).unwrap_or(path);
+            let Some(next) = path.after_timer(server, *timer) else { continue };
+            let timer = model.expander().timer(*timer).clone();
+            stages.push(idle.clone().after(model.nodes()[server], timer));
+            path = next;
         }
     }
     None
@@ -75,10 +80,6 @@ impl<'a> Path<'a> {
 
     fn after_timer(&self, slot: usize, timer: u16) -> Option<Self> {
         let mut path = self.clone();
-        path.steps.push(PreludeStep::Fire(
-            self.model.nodes()[slot],
-            self.model.expander().timer(timer).clone(),
-        ));
         path.take(slot, StepCause::Timer(timer))?;
         path.deliver_all()?;
         Some(path)
@@ -90,8 +91,6 @@ impl<'a> Path<'a> {
             let Some(flight) = self.state.in_flight().first().map(|slot| slot.unpack()) else {
                 return Some(());
             };
-            let message = expander.message(flight.message);
-            self.steps.push(PreludeStep::Deliver { from: message.from, to: message.to });
             self.take(expander.receiver(flight.message), StepCause::Message(flight))?;
         }
         None

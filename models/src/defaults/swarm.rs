@@ -5,11 +5,11 @@
 //! varies (swarm testing; Groce et al., ISSTA 2012). A walk is short, so a number gets its smallest values.
 
 use super::{are_derived, within_promises};
-use crate::state::MOST_NODES;
-use locklab_core::contract::{Assumption, Erased, Guarantee, OperatorAct, Protocol, Sharing};
-use locklab_core::family::{Description, Draw, DrawnValues, Values};
-use locklab_core::model::{ModelConfig, ModelSize};
-use locklab_core::stable_hash::StableHasher;
+use crate::state::MAX_NODES;
+use locklab_contract::contract::{Assumption, Erased, Guarantee, OperatorAct, Protocol, Sharing};
+use locklab_contract::family::{Description, Draw, DrawnValues, Values};
+use locklab_contract::model::{ModelConfig, ModelSize};
+use locklab_contract::stable_hash::StableHasher;
 use std::collections::BTreeSet;
 use std::hash::Hash;
 
@@ -113,12 +113,11 @@ impl Combination {
         let servers = size.servers.or(drawn.copied());
         let protocol = lock.build?(lock, &settings.into_iter().collect(), servers).ok()?;
         let has_size = servers.is_none_or(|servers| servers == protocol.servers());
-        if !has_size || protocol.servers() + size.clients() >= MOST_NODES {
+        if !has_size || protocol.servers() + size.clients() >= MAX_NODES {
             return None;
         }
-        let protocol = protocol.checking_steps();
-        let protocol = if are_derived(lock) { protocol.skipping_idle_ticks() } else { protocol };
-        let config = ModelConfig::up_to_faults(protocol, size.clients(), u8::MAX);
+        let config = ModelConfig::up_to_faults(protocol.checking_steps(), size.clients(), u8::MAX);
+        let config = ModelConfig { skips_idle_ticks: are_derived(lock), ..config };
         let config = self.with_workload(config, &mut names).with_acquires(ACQUIRES, u8::MAX);
         // Crashes within a step would multiply its cost, and the exhaustive models have them.
         let config = config.with_bounds(|bounds| bounds.crashes_when_idle = true);

@@ -3,10 +3,10 @@
 use super::Expander;
 use crate::node::StepEnd;
 use crate::observer::{GoalSet, ObservedStep, ObserverState};
-use crate::state::{MOST_NODES, SystemState};
+use crate::state::{MAX_NODES, SystemState};
 use crate::timing::Timing;
-use locklab_core::contract::{Observation, Protocol, ServerStates, Servers};
-use locklab_core::id::{NodeId, ServerId};
+use locklab_contract::contract::{Observation, Protocol, ServerStates, Servers};
+use locklab_contract::id::{NodeId, ServerId};
 
 /// The inputs of an observation: the previous observer state and the transition, packed into one
 /// number, and the states of any other servers.
@@ -72,7 +72,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         }
         let count = self.config.setting.protocol.servers();
         let others = if server && count > 1 {
-            let mut others = [0; MOST_NODES];
+            let mut others = [0; MAX_NODES];
             others[..count].copy_from_slice(&state.nodes[..count]);
             others[slot] = 0;
             self.server_states.intern(others)
@@ -83,22 +83,22 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
     }
 
     /// Reports all observations of a step.
-    pub(crate) fn tell(
+    pub(crate) fn report_step(
         &self,
         state: &SystemState<T::Slot>,
         transition: u32,
-        told: impl FnMut(&Observation),
+        listener: impl FnMut(&Observation),
     ) {
         if let Some(key) = self.observation_key(state, transition) {
-            self.observer(key, told);
+            self.observer(key, listener);
         }
     }
 
-    /// Returns the full state of the observer, and passes each observation to `told`.
+    /// Returns the full state of the observer, and passes each observation to `listener`.
     fn observer(
         &self,
         (before, others): ObservationKey,
-        told: impl FnMut(&Observation),
+        listener: impl FnMut(&Observation),
     ) -> (ObserverState, GoalSet) {
         let mut observer = self.observers.get((before >> 32) as u32).clone();
         let transition = self.get(before as u32);
@@ -129,7 +129,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
             after_crash: after_crash.as_ref().map(|servers| Servers::of_states(servers)),
         };
         observer.note_expiries(node, self.events.get(transition.unreported));
-        let mut goals = observer.see(&step, self.events.get(transition.seen), told);
+        let mut goals = observer.see(&step, self.events.get(transition.seen), listener);
         if server {
             let servers = step.after_crash.unwrap_or(step.during);
             let landmarks = self.config.landmarks.iter().enumerate();

@@ -4,10 +4,10 @@
 use super::{Expander, ObservationKey, Readiness, Transition, step_key};
 use crate::action::StepCause;
 use crate::observer::GoalSet;
-use crate::state::{InFlightMessage, MOST_NODES, MessageSlot, SystemState};
+use crate::state::{InFlightMessage, MAX_NODES, MessageSlot, SystemState};
 use crate::symmetry::Symmetry;
 use crate::timing::Timing;
-use locklab_core::contract::Protocol;
+use locklab_contract::contract::Protocol;
 
 impl<P: Protocol, T: Timing<P>> Expander<P, T> {
     /// Records the images of the initial state. The first is that state itself, and each other one
@@ -19,7 +19,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
     ) {
         let permutations = symmetry.permutations();
         for slot in 0..self.nodes.len() {
-            let counterpart = |(begun, places): (&SystemState<T::Slot>, &[u8; MOST_NODES])| {
+            let counterpart = |(begun, places): (&SystemState<T::Slot>, &[u8; MAX_NODES])| {
                 begun.nodes[usize::from(places[slot])]
             };
             let orbit: Vec<u32> = beginnings.iter().zip(permutations).map(counterpart).collect();
@@ -38,7 +38,9 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
     pub(super) fn paired_choice(
         &self,
         symmetry: &Symmetry,
-        (slot, local, cause): (usize, u32, StepCause),
+        slot: usize,
+        local: u32,
+        cause: StepCause,
     ) -> u32 {
         let bare = |slot, local, cause| {
             self.bare_steps.get_or_compute(step_key(slot, local, cause), || {
@@ -78,8 +80,8 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
             symmetry.contradict(|| "a step has more outcomes at one node".to_owned());
             return choice;
         }
-        for way in 0..choices[0].len() {
-            let orbit: Vec<u32> = choices.iter().map(|choice| choice[way]).collect();
+        for path in 0..choices[0].len() {
+            let orbit: Vec<u32> = choices.iter().map(|choice| choice[path]).collect();
             self.pair_transitions(symmetry, &orbit);
         }
         choice
@@ -235,7 +237,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         if count < 2 || !self.observes_servers(before as u32) {
             return Some((u64::from(observer) << 32 | u64::from(transition), 0));
         }
-        let mut permuted = [0; MOST_NODES];
+        let mut permuted = [0; MAX_NODES];
         let stepped = usize::from(self.get(before as u32).slot);
         let servers = self.server_states.get(servers);
         for (place, to) in symmetry.permutations()[permutation].iter().enumerate().take(count) {

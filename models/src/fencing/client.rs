@@ -1,9 +1,9 @@
 //! A client of the abstract lock: the real application, and what its host keeps for it.
 
-use locklab_core::application::{AppInput, AppOutput, AppTimer, Application};
-use locklab_core::contract::{Command, Completion, Effect, Input, LockEvent};
-use locklab_core::id::{ClientId, Incarnation, LockId, NodeId, Owner, Token};
-use locklab_core::storage::{Request, StorageMessage};
+use locklab_contract::application::{AppInput, AppOutput, AppTimer, Application};
+use locklab_contract::contract::{Command, Completion, Effect, Input, LockEvent};
+use locklab_contract::id::{ClientId, Incarnation, LockId, NodeId, Owner, Token};
+use locklab_contract::storage::{Request, StorageMessage};
 use std::sync::Arc;
 
 /// The only lock.
@@ -54,7 +54,7 @@ impl Client {
 
     pub(super) fn notify(&mut self, event: LockEvent) {
         let mut output = AppOutput::default();
-        self.application.hear(event, &mut output);
+        self.application.on_lock_event(event, &mut output);
         self.apply(output);
     }
 

@@ -3,11 +3,11 @@
 use super::client::{Client, LOCK};
 use super::view::{Status, view};
 use super::{FencingModel, Premise};
-use locklab_core::contract::{
+use locklab_contract::contract::{
     Effect, Effects, Event, Fencing, Input, InputOf, LockEvent, Machine, Node, StorageEvent,
 };
-use locklab_core::id::{ClientId, Incarnation, NodeId, Token, Version};
-use locklab_core::storage::{
+use locklab_contract::id::{ClientId, Incarnation, NodeId, Token, Version};
+use locklab_contract::storage::{
     Request, Resource, Storage, StorageMessage, StorageOperation, StorageReply,
 };
 use std::hash::{Hash, Hasher};
@@ -357,7 +357,7 @@ impl FencingState {
             self.restart_storage(model, power);
         }
         if let Some(event) = event.filter(|_| reply.is_some() || self.resource() != before) {
-            self.executed(model, (request, sent.grant), event, before);
+            self.executed(model, request, sent.grant, event, before);
         }
         let Some(message @ StorageMessage::Reply { reply, .. }) = reply else { return };
         self.reply = Some(reply);
@@ -377,7 +377,8 @@ impl FencingState {
     fn executed(
         &mut self,
         model: &FencingModel,
-        (request, grant): (Request, usize),
+        request: Request,
+        grant: usize,
         event: StorageEvent,
         before: Resource,
     ) {

@@ -2,9 +2,9 @@
 
 use super::Counterexample;
 use super::state::{Fate, FencingAction, FencingState, Source, Step};
-use locklab_core::application::AppTimer;
-use locklab_core::id::ClientId;
-use locklab_core::storage::{Request, StorageMessage, StorageOperation, StorageReply};
+use locklab_contract::application::AppTimer;
+use locklab_contract::id::ClientId;
+use locklab_contract::storage::{Request, StorageMessage, StorageOperation, StorageReply};
 
 /// Describes a path: each state with the action that leaves it.
 pub(super) fn of(path: &[(FencingState, Option<FencingAction>)]) -> Counterexample {

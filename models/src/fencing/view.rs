@@ -12,10 +12,10 @@
 
 use super::client::LOCK;
 use super::state::{FencingState, Sent};
-use locklab_core::application::AppTimer;
-use locklab_core::contract::{Effect, Effects, Input, Node};
-use locklab_core::id::NodeId;
-use locklab_core::storage::{Storage, StorageMessage, StorageOperation, StorageReply};
+use locklab_contract::application::AppTimer;
+use locklab_contract::contract::{Effect, Effects, Input, Node};
+use locklab_contract::id::NodeId;
+use locklab_contract::storage::{Storage, StorageMessage, StorageOperation, StorageReply};
 
 /// How the storage would treat a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

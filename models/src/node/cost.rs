@@ -2,9 +2,9 @@
 
 use super::{NetworkMessage, NodeInput};
 use crate::cuts::Bound;
-use locklab_core::application::AppTimer;
-use locklab_core::contract::{Completion, Event, LeaseEvent, LockEvent, Protocol};
-use locklab_core::system::SystemTimer;
+use locklab_contract::application::AppTimer;
+use locklab_contract::contract::{Completion, Event, LeaseEvent, LockEvent, Protocol};
+use locklab_contract::system::SystemTimer;
 
 /// Returns the bound that a step counts against. A denied acquire and a release of unknown outcome
 /// are failed calls. A timer that only sends is a retry, unless it advances the application.

@@ -3,9 +3,9 @@
 use super::Stepper;
 use crate::reduction::storage::{ends_section, rejection, request_of};
 use crate::timing::Timing;
-use locklab_core::contract::{Effect, Input, Protocol, TimerExpiry};
-use locklab_core::id::NodeId;
-use locklab_core::system::{Buffers, NodeMachine, SystemEffect, SystemInput, TimerOf};
+use locklab_contract::contract::{Effect, Event, Input, Protocol, TimerExpiry, WorkEvent};
+use locklab_contract::id::NodeId;
+use locklab_contract::system::{Buffers, NodeMachine, SystemEffect, SystemInput, TimerOf};
 
 /// The number of ticks without an effect that one step can skip.
 const MAX_IDLE_TICKS: usize = 1_000;
@@ -26,6 +26,16 @@ pub(crate) struct Execution<P: Protocol> {
 }
 
 impl<P: Protocol> Execution<P> {
+    /// Returns true unless client `n` requests a lock other than `n` and `n + 1`.
+    fn keeps_to_chain(&self, node: NodeId) -> bool {
+        self.effects.iter().all(|effect| match (effect, node) {
+            (Effect::Notify(Event::Work(WorkEvent::Acquires { lock })), NodeId::Client(client)) => {
+                (client.0..=client.0 + 1).contains(&lock.0)
+            }
+            _ => true,
+        })
+    }
+
     /// Returns true if both have the same result, regardless of their draws.
     fn has_same_result(&self, other: &Self) -> bool {
         (&self.part, &self.effects, self.searched, self.fired)
@@ -81,6 +91,7 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
                 }
             }
         }
+        done.retain(|run| !self.config.chains_locks || run.keeps_to_chain(node));
         done
     }
 
@@ -92,8 +103,7 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
         begun: Execution<P>,
         input: SystemInput<P>,
     ) -> Execution<P> {
-        let skips =
-            matches!(node, NodeId::Server(_)) && self.config.setting.protocol.skips_idle_ticks();
+        let skips = matches!(node, NodeId::Server(_)) && self.config.skips_idle_ticks;
         let (Input::Fired(tick), true) = (&input, skips) else {
             return self.stepped(node, begun, input);
         };

@@ -1,7 +1,7 @@
 //! The calls that applications are waiting on, for the liveness check.
 
-use locklab_core::contract::{Event, HostEvent, LockEvent, WorkEvent};
-use locklab_core::id::{ClientId, NodeId};
+use locklab_contract::contract::{Event, HostEvent, LockEvent, WorkEvent};
+use locklab_contract::id::{ClientId, NodeId};
 
 /// The offset of the bits for releases.
 const RELEASES: usize = 8;
@@ -15,6 +15,11 @@ pub(crate) struct PendingCalls(pub(crate) u16);
 impl PendingCalls {
     pub(crate) fn is_empty(self) -> bool {
         self.0 == 0
+    }
+
+    /// Returns true if this node waits for a lock.
+    pub(crate) fn has_acquire(self, node: NodeId) -> bool {
+        matches!(node, NodeId::Client(client) if self.0 >> client.index() & 1 == 1)
     }
 
     /// Removes the calls that an event ends, and returns those that it begins.

@@ -7,10 +7,10 @@
 //! on the lock, at any time after it requested the lock.
 
 use super::NOW;
-use locklab_core::contract::{
+use locklab_contract::contract::{
     Event, Guarantee, HostEvent, LeaseEvent, LockEvent, Observation, WorkEvent,
 };
-use locklab_core::id::{ClientId, Incarnation, LockId, NodeId, Owner};
+use locklab_contract::id::{ClientId, Incarnation, LockId, NodeId, Owner};
 use locklab_core::spec::{MonitorSettings, Monitors, Verdict};
 use std::collections::BTreeMap;
 

@@ -19,8 +19,8 @@ use crate::expander::Expander;
 use crate::interner::{Cache, NumberMap};
 use crate::state::{MessageSlot, SystemState};
 use crate::timing::Timing;
-use locklab_core::contract::Protocol;
-use locklab_core::id::NodeId;
+use locklab_contract::contract::Protocol;
+use locklab_contract::id::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The assumptions of a search about ignored messages.

@@ -25,9 +25,9 @@ use super::storage::{ABOUT_THE_LOCK, DERIVED};
 use crate::action::{StepCause, SystemAction};
 use crate::state_space::StateSpace;
 use crate::timing::Timing;
-use locklab_core::contract::{Event, Guarantee, Protocol, WorkEvent};
-use locklab_core::id::NodeId;
-use locklab_core::model::ModelConfig;
+use locklab_contract::contract::{Event, Guarantee, Protocol, WorkEvent};
+use locklab_contract::id::NodeId;
+use locklab_contract::model::ModelConfig;
 
 /// Returns true if the argument covers a configuration's monitors and faults.
 pub(crate) fn applies<P: Protocol>(config: &ModelConfig<P>) -> bool {

@@ -19,15 +19,14 @@
 //! A path of the reduced model has no storage steps, so a counterexample is searched for again in
 //! the full model.
 
-use crate::fencing::FencingModel;
-use locklab_core::application::{AppTimer, Workload};
-use locklab_core::contract::{Effect, Fencing, Guarantee, Input, Protocol};
-use locklab_core::id::{NodeId, Token};
-use locklab_core::model::{ModelConfig, PreludeStep};
-use locklab_core::spec::Goal;
-use locklab_core::storage::{Request, StorageMessage, StorageReply};
-use locklab_core::system::{Packet, SystemEffect, SystemInput, SystemTimer};
-use std::sync::OnceLock;
+use crate::fencing::storage_check;
+use locklab_contract::application::{AppTimer, Workload};
+use locklab_contract::contract::{Effect, Fencing, Guarantee, Input, Protocol};
+use locklab_contract::goal::Goal;
+use locklab_contract::id::{NodeId, Token};
+use locklab_contract::model::{ModelConfig, PreludeStage};
+use locklab_contract::storage::{Request, StorageMessage, StorageReply};
+use locklab_contract::system::{Packet, SystemEffect, SystemInput, SystemTimer};
 
 /// The guarantees that follow from the theorem.
 pub(crate) const DERIVED: [Guarantee; 2] = [Guarantee::FencedWrites, Guarantee::NoLostUpdate];
@@ -61,7 +60,7 @@ pub(crate) fn applies<P: Protocol>(config: &ModelConfig<P>) -> bool {
         && config.setting.clients > 1;
     let is_about_storage =
         |goal: &Goal| matches!(goal, Goal::StaleRejected | Goal::StaleWriteRejected);
-    let mut prelude = config.prelude.iter().flat_map(|prelude| &prelude.steps);
+    let mut prelude = config.prelude.iter().flat_map(|prelude| &prelude.stages);
     *workload == plain
         && config.setting.clients > 0
         && config.watch.iter().all(known)
@@ -71,21 +70,15 @@ pub(crate) fn applies<P: Protocol>(config: &ModelConfig<P>) -> bool {
         && config.fires(&SystemTimer::Application(AppTimer::Repeat))
 }
 
-fn ignores_storage<P: Protocol>(step: &PreludeStep<P>) -> bool {
-    match step {
-        PreludeStep::Fire(_, SystemTimer::Application(timer)) => *timer == AppTimer::Begin,
-        PreludeStep::Fire(..) | PreludeStep::Restart(_) => true,
-        PreludeStep::Deliver { from: one, to: other }
-        | PreludeStep::Finds { node: one, whom: other } => {
-            ![one, other].contains(&&NodeId::Storage)
-        }
-    }
+fn ignores_storage<P: Protocol>(stage: &PreludeStage<P>) -> bool {
+    let works =
+        matches!(stage.timer, Some((_, SystemTimer::Application(it))) if it != AppTimer::Begin);
+    !works && stage.links.iter().all(|(from, to)| ![from, to].contains(&&NodeId::Storage))
 }
 
-/// Checks a small instance of the theorem on this build's storage and application, once.
+/// Returns true if this build's storage and application satisfy the theorem.
 pub(crate) fn theorem_holds() -> bool {
-    static HOLDS: OnceLock<bool> = OnceLock::new();
-    *HOLDS.get_or_init(|| FencingModel::new(2, 1).check().counterexample.is_none())
+    storage_check().1.counterexample.is_none()
 }
 
 /// Returns true if this input ends a critical section in the reduced model.

@@ -8,9 +8,9 @@ use crate::node::StepEnd;
 use crate::observer::GoalSet;
 use crate::state::{InFlightMessage, MessageSlot, NEVER, SystemState, sooner};
 use crate::timing::Timing;
-use locklab_core::contract::{Guarantee, Protocol};
-use locklab_core::id::NodeId;
-use locklab_core::model::Bounds;
+use locklab_contract::contract::{Guarantee, Protocol};
+use locklab_contract::id::NodeId;
+use locklab_contract::model::Bounds;
 use std::sync::atomic::Ordering;
 
 /// Counts an event, unless it is unbounded: a count that nothing reads would only split states.

@@ -9,14 +9,14 @@
 //! a queued message makes those ahead of it late. Firing a timer, delivering a late message or
 //! restarting a node makes the whole queue late, so a message can outlive the crash of its receiver.
 //!
-//! [`Bounds::delays`]: locklab_core::model::Bounds::delays
+//! [`Bounds::delays`]: locklab_contract::model::Bounds::delays
 
 use super::StateSpace;
 use super::successors::spend;
 use crate::action::{StepCause, SystemAction};
 use crate::state::{InFlightMessage, MessageSlot, SystemState};
 use crate::timing::Timing;
-use locklab_core::contract::Protocol;
+use locklab_contract::contract::Protocol;
 
 impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
     /// Lists the enabled actions of a state.

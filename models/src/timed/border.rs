@@ -1,15 +1,15 @@
 //! Finds the combinations of drift, pause and margin for which a lock guarantees mutual exclusion.
 //!
 //! There is one search per combination. The lock declares the pause that it tolerates at each drift
-//! ([`TimedBorder::slack`](locklab_core::model::TimedBorder::slack)), and the search checks that
+//! ([`TimedBorder::slack`](locklab_contract::model::TimedBorder::slack)), and the search checks that
 //! claim from both sides: every tolerated combination must hold, and a pause one tick longer must
 //! cause a violation.
 
 use super::check::{TimedReport, check};
 use crate::search::SearchProgress;
-use locklab_core::contract::Protocol;
-use locklab_core::family::{Description, of_families};
-use locklab_core::model::{BorderAxes, Bounds, ErasedBorder, TICK};
+use locklab_contract::contract::Protocol;
+use locklab_contract::family::{Description, of_families};
+use locklab_contract::model::{BorderAxes, Bounds, ErasedBorder, TICK};
 use std::time::Duration;
 
 /// The result for one combination.
@@ -54,7 +54,7 @@ impl BorderCell {
     }
 
     /// Returns the expected result.
-    pub fn expected(&self) -> BorderSide {
+    pub(crate) fn expected(&self) -> BorderSide {
         if self.is_covered() { BorderSide::Holds } else { BorderSide::Breaks }
     }
 }
@@ -101,11 +101,11 @@ pub fn borders(locks: &[Description]) -> Vec<Box<dyn ErasedBorder>> {
     all
 }
 
-/// Finds the safety boundary of a lock. Each search stops after `most` states. `watch` receives the
+/// Finds the safety boundary of a lock. Each search stops after `max` states. `watch` receives the
 /// number of the current combination and its progress, and returns whether to continue.
 pub fn draw(
     lock: &dyn ErasedBorder,
-    most: usize,
+    max: usize,
     watch: &mut dyn FnMut(usize, SearchProgress) -> bool,
 ) -> LeaseBorder {
     let axes = lock.axes();
@@ -123,7 +123,7 @@ pub fn draw(
                 let config = lock.erased_config(margin_percent, rate_percent, pause);
                 let place = border.cells.len();
                 let mut goes_on = true;
-                let report = check(&config, most, &mut |progress| {
+                let report = check(&config, max, &mut |progress| {
                     goes_on = watch(place, progress);
                     goes_on
                 });

@@ -1,13 +1,14 @@
 //! One search of the timed model, and its result.
 
 use super::model::TimedModel;
-use super::story::{TimedStep, tell};
+use super::story::{TimedStep, story_of};
 use crate::cuts::Bound;
 use crate::route::{RouteStep, route};
 use crate::search::{SearchProgress, shortest_while};
-use locklab_core::contract::{Erased, Guarantee};
-use locklab_core::model::TimedConfig;
-use locklab_core::spec::{Goal, Verdict};
+use locklab_contract::contract::{Erased, Guarantee};
+use locklab_contract::goal::Goal;
+use locklab_contract::model::TimedConfig;
+use locklab_core::spec::Verdict;
 
 /// A violation of a guarantee.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -53,30 +54,30 @@ impl TimedReport {
     }
 }
 
-/// Searches breadth-first until a monitored guarantee is violated, or all states or `most` states
+/// Searches breadth-first until a monitored guarantee is violated, or all states or `max` states
 /// have been visited. `watch` is called periodically with the progress, and returns whether to
 /// continue.
 pub fn check(
     configuration: &TimedConfig<Erased>,
-    most: usize,
+    max: usize,
     mut watch: &mut dyn FnMut(SearchProgress) -> bool,
 ) -> TimedReport {
     let mut model = TimedModel::new(configuration.clone());
-    let mut found = shortest_while(&model, most, &mut watch);
+    let mut found = shortest_while(&model, max, &mut watch);
     if model.contradiction().is_some() {
         let mut plain = configuration.clone();
-        plain.untimed.alike.clear();
+        plain.untimed.symmetric_nodes.clear();
         model = TimedModel::new(plain);
-        found = shortest_while(&model, most, watch);
+        found = shortest_while(&model, max, watch);
     }
     let goals = configuration.untimed.goals.iter().copied();
     let idle = if found.exhausted { model.not_exercised() } else { Vec::new() };
-    let broken = found.broken.map(|(guarantee, way)| {
-        let reason = match model.verdict(&way, guarantee) {
+    let broken = found.broken.map(|(guarantee, path)| {
+        let reason = match model.verdict(&path, guarantee) {
             Verdict::Broken { reason, .. } => reason,
             other => format!("{other:?}"),
         };
-        Violation { guarantee, reason, story: tell(&model, &way), route: route(&model, &way) }
+        Violation { guarantee, reason, story: story_of(&model, &path), route: route(&model, &path) }
     });
     TimedReport {
         unique: found.unique,

@@ -3,10 +3,10 @@
 use super::window::{Window, delay_halves, pause_halves, window};
 use crate::state::InFlightMessage;
 use crate::timing::{AllowedMoves, TimerContext, Timing};
-use locklab_core::contract::{Protocol, Reading, Span, TimerExpiry};
-use locklab_core::id::NodeId;
-use locklab_core::model::{MeasuredTimerPredicate, TimeBounds};
-use locklab_core::system::TimerOf;
+use locklab_contract::contract::{Protocol, Reading, Span, TimerExpiry};
+use locklab_contract::id::NodeId;
+use locklab_contract::model::{MeasuredTimerPredicate, TimeBounds};
+use locklab_contract::system::TimerOf;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;

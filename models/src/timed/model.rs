@@ -2,8 +2,8 @@
 
 use super::clock::{ALWAYS, Timed};
 use crate::state_space::StateSpace;
-use locklab_core::contract::Protocol;
-use locklab_core::model::{Bounds, ModelConfig, TimeBounds, TimedConfig};
+use locklab_contract::contract::Protocol;
+use locklab_contract::model::{Bounds, ModelConfig, TimeBounds, TimedConfig};
 
 /// A system in which time passes.
 pub type TimedModel<P> = StateSpace<P, Timed<P>>;
@@ -35,7 +35,7 @@ impl<P: Protocol> TimedModel<P> {
     }
 
     /// The bounds of clocks, pauses and delays.
-    pub fn times(&self) -> &TimeBounds {
+    pub(crate) fn times(&self) -> &TimeBounds {
         &self.expander().timing.times
     }
 }

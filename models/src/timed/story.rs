@@ -2,8 +2,8 @@
 
 use super::model::TimedModel;
 use crate::action::SystemAction;
-use crate::story::{StoryStep, tell_with_time};
-use locklab_core::contract::Protocol;
+use crate::story::{StoryStep, story_with_time};
+use locklab_contract::contract::Protocol;
 use std::time::Duration;
 
 /// One step of a story, and its time.
@@ -20,8 +20,11 @@ pub struct TimedStep {
 /// # Panics
 ///
 /// If an action is not enabled in its state.
-pub fn tell<P: Protocol>(model: &TimedModel<P>, way: &[SystemAction]) -> Vec<TimedStep> {
+pub(super) fn story_of<P: Protocol>(
+    model: &TimedModel<P>,
+    path: &[SystemAction],
+) -> Vec<TimedStep> {
     let half = model.times().tick / 2;
-    let steps = tell_with_time(model, way).into_iter();
+    let steps = story_with_time(model, path).into_iter();
     steps.map(|(halves, step)| TimedStep { at: half * halves, step }).collect()
 }

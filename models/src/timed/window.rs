@@ -1,9 +1,9 @@
 //! Timer windows: durations on drifting clocks, in half ticks of real time.
 
 use crate::state::{NEVER, NEVER_YET, sooner};
-use locklab_core::contract::Span;
-use locklab_core::model::TimeBounds;
-use locklab_core::time::nanos;
+use locklab_contract::contract::Span;
+use locklab_contract::model::TimeBounds;
+use locklab_contract::time::nanos;
 
 /// The earliest and latest time at which a timer fires, in half ticks from now.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

@@ -9,9 +9,9 @@ use crate::node::StepEnd;
 use crate::state::{MessageSlot, SystemState};
 use crate::state_space::LockModel;
 use crate::timing::{Timing, Untimed};
-use locklab_core::contract::Protocol;
-use locklab_core::id::NodeId;
-use locklab_core::stable_hash::StableHasher;
+use locklab_contract::contract::Protocol;
+use locklab_contract::id::NodeId;
+use locklab_contract::stable_hash::StableHasher;
 use std::hash::Hash;
 
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -11,10 +11,10 @@ use crate::action::{StepCause, SystemAction};
 use crate::state::{InFlightMessage, MessageSlot, SystemState};
 use crate::state_space::LockModel;
 use crate::timing::{Timing, Untimed};
-use locklab_core::contract::Protocol;
-use locklab_core::id::NodeId;
-use locklab_core::model::Bounds;
-use locklab_core::system::SystemTimer;
+use locklab_contract::contract::Protocol;
+use locklab_contract::id::NodeId;
+use locklab_contract::model::Bounds;
+use locklab_contract::system::SystemTimer;
 
 /// The numbers of steps for which an isolation can last; 0 for a walk without any.
 const ISOLATION_STEPS: [u64; 4] = [0, 25, 60, 120];

@@ -4,12 +4,12 @@
 mod counter;
 
 use counter::{Counter, Keeps};
+use locklab_contract::contract::{Erased, Fencing, Guarantee};
+use locklab_contract::goal::Goal;
+use locklab_contract::model::{Bounds, CrashingNodes, ModelConfig};
 use locklab_models::{
     CheckOutcome, CheckReport, Limits, LockModel, ModelCheck, StepKind, WalkLimits, shortest,
 };
-use locklab_protocols::contract::{Erased, Fencing, Guarantee};
-use locklab_protocols::model::{Bounds, CrashingNodes, ModelConfig};
-use locklab_protocols::spec::Goal;
 
 const LIMITS: Limits = Limits { threads: 1, breadth: 1_000_000, states: 1_000_000 };
 
@@ -25,7 +25,7 @@ fn checked(configuration: &ModelConfig<Erased>) -> CheckReport {
 }
 
 /// Returns the counterexample to a guarantee, or `None` if it holds in every run.
-fn break_of(report: &CheckReport, guarantee: Guarantee) -> Option<Vec<String>> {
+fn violation_of(report: &CheckReport, guarantee: Guarantee) -> Option<Vec<String>> {
     let (_, finding) = report.outcomes.iter().find(|(other, _)| *other == guarantee)?;
     match finding {
         CheckOutcome::Broken { story, .. } => {
@@ -33,6 +33,7 @@ fn break_of(report: &CheckReport, guarantee: Guarantee) -> Option<Vec<String>> {
         }
         CheckOutcome::Exhausted { .. } => None,
         CheckOutcome::NotExercised { reason } => panic!("{guarantee} was not tried: {reason}"),
+        CheckOutcome::Failed { reason } => panic!("{reason}"),
         CheckOutcome::Stopped => panic!("so small a search comes to its end"),
     }
 }
@@ -52,7 +53,7 @@ fn a_broken_lock_violates_every_watched_guarantee() {
     let report = checked(&configuration);
     assert_eq!(report.outcomes.len(), configuration.watch.len());
     for guarantee in configuration.watch {
-        assert!(break_of(&report, guarantee).is_some(), "{guarantee} is not seen to break");
+        assert!(violation_of(&report, guarantee).is_some(), "{guarantee} is not seen to break");
     }
 }
 
@@ -60,8 +61,8 @@ fn a_broken_lock_violates_every_watched_guarantee() {
 fn a_violation_in_the_initial_state_is_found_by_the_search_and_by_a_walk() {
     let mut configuration = counter(Keeps::TwoOwners, Bounds::default());
     configuration.watch = vec![Guarantee::Agreement];
-    assert_eq!(break_of(&checked(&configuration), Guarantee::Agreement), Some(Vec::new()));
-    let walked = configuration.walk(WalkLimits { seed: 1, most: 1, longest: 10 }, &mut |_| true);
+    assert_eq!(violation_of(&checked(&configuration), Guarantee::Agreement), Some(Vec::new()));
+    let walked = configuration.walk(WalkLimits { seed: 1, max: 1, longest: 10 }, &mut |_| true);
     assert_eq!(walked.broken.map(|it| it.guarantee), Some(Guarantee::Agreement));
 }
 
@@ -70,7 +71,7 @@ fn token_order(keeps: Keeps, bounds: Bounds) -> Option<Vec<String>> {
     configuration.watch = vec![Guarantee::TokenOrder];
     let report = checked(&configuration);
     assert_eq!(report.missed, []);
-    break_of(&report, Guarantee::TokenOrder)
+    violation_of(&report, Guarantee::TokenOrder)
 }
 
 fn has(story: Option<Vec<String>>, what: &str) -> bool {
@@ -107,7 +108,7 @@ fn a_crash_can_occur_between_two_effects() {
     while let Some(state) = open.pop() {
         stateright::Model::actions(&model, &state, &mut actions);
         for action in actions.drain(..) {
-            let what = model.tell_step(&state, action).kind;
+            let what = model.describe_step(&state, action).kind;
             torn |= matches!(what, StepKind::Died { during: Some(_), .. });
             let next = stateright::Model::next_state(&model, &state, action);
             open.extend(next.filter(|_| !torn));

@@ -1,10 +1,10 @@
 //! Runs a check and summarises its outcomes, for the tests that pin results.
 
+use locklab_contract::contract::{Guarantee, Portable};
+use locklab_contract::model::ModelConfig;
 use locklab_models::{
     CheckOutcome, CheckReport, Limits, LockModel, ModelCheck, Reductions, shortest,
 };
-use locklab_protocols::contract::{Guarantee, Portable};
-use locklab_protocols::model::ModelConfig;
 use stateright::{Checker, Model};
 
 pub(crate) const LIMITS: Limits = Limits { threads: 2, breadth: 2_000_000, states: 10_000_000 };
@@ -21,6 +21,7 @@ pub(crate) fn verdicts(report: &CheckReport) -> Vec<(&'static str, usize)> {
         CheckOutcome::Exhausted { .. } => 0,
         CheckOutcome::Broken { story, .. } => story.len(),
         CheckOutcome::NotExercised { reason } => panic!("it was not tried: {reason}"),
+        CheckOutcome::Failed { reason } => panic!("{reason}"),
         CheckOutcome::Stopped => panic!("the search stopped early"),
     };
     let findings = report.outcomes.iter();

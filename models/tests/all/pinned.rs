@@ -2,15 +2,15 @@
 //! counterexamples, and a small model of the other two locks. `thorough/pinned.rs` has the larger models.
 
 use crate::outcomes::{LIMITS, all_see, report, verdicts};
-use locklab_models::{CheckOutcome, CheckReport, ModelCheck};
-use locklab_protocols::contract::{
+use locklab_contract::contract::{
     Event, Fencing, Guarantee, LeaseEvent, LockEvent, Portable, StorageEvent, WorkEvent,
 };
+use locklab_contract::goal::Goal;
+use locklab_contract::model::ModelConfig;
+use locklab_models::{CheckOutcome, CheckReport, ModelCheck};
 use locklab_protocols::locks;
 use locklab_protocols::locks::raft::{Raft, RaftSettings};
 use locklab_protocols::locks::two_phase::{TwoPhase, TwoPhaseSettings};
-use locklab_protocols::model::ModelConfig;
-use locklab_protocols::spec::Goal;
 
 fn reason(report: &CheckReport, guarantee: Guarantee) -> &str {
     let finding = report.outcomes.iter().find(|(other, _)| *other == guarantee);
@@ -27,7 +27,7 @@ fn moments(report: &CheckReport, guarantee: Guarantee) -> Vec<String> {
         panic!("{guarantee} is not broken")
     };
     let seen = story.iter().flat_map(|step| &step.seen);
-    let moment = |seen: &locklab_protocols::contract::Observation| {
+    let moment = |seen: &locklab_contract::contract::Observation| {
         let node = seen.node;
         match &seen.event {
             Event::Lock(LockEvent::Granted { .. }) => Some(format!("{node} is granted")),

@@ -3,8 +3,8 @@
 //!
 //! One lock stands for all: to search a typed one is to compile the whole search for it.
 
+use locklab_contract::contract::Guarantee;
 use locklab_models::{Limits, ModelCheck, WalkLimits, check, walk};
-use locklab_protocols::contract::Guarantee;
 use locklab_protocols::locks::raft::models::{RaftSize, figure_8, raft};
 
 #[test]
@@ -21,7 +21,7 @@ fn an_erased_model_has_the_states_and_breaks_of_the_typed_one() {
 #[test]
 fn an_erased_model_begins_and_ends_as_the_typed_one() {
     let configuration = figure_8();
-    let walks = WalkLimits { seed: 1, most: 100, longest: 200 };
+    let walks = WalkLimits { seed: 1, max: 100, longest: 200 };
     let typed = walk(&configuration, walks, |_| true);
     assert!(typed.moves > 500, "{typed:?}");
     assert_eq!(walk(&configuration.erased(), walks, |_| true), typed);

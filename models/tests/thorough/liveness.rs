@@ -1,14 +1,14 @@
 //! The liveness check, the untimed `lease-kept`, and the bounds on faults.
 
 use crate::reductions::mutated::Mutant;
+use locklab_contract::contract::{Guarantee, Portable};
+use locklab_contract::model::{CrashingNodes, ModelConfig};
 use locklab_models::{CheckOutcome, Limits, ModelCheck};
-use locklab_protocols::contract::{Guarantee, Portable};
 use locklab_protocols::locks::read_write::ReadWrite;
 use locklab_protocols::locks::ricart_agrawala::RicartAgrawala;
 use locklab_protocols::locks::sharded::ShardedLock;
 use locklab_protocols::locks::ticket::TicketLock;
 use locklab_protocols::locks::ttl::{Policy, Ttl};
-use locklab_protocols::model::{CrashingNodes, ModelConfig};
 
 const LIMITS: Limits = Limits { threads: 1, breadth: 1_000_000, states: 1 };
 

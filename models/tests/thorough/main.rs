@@ -3,6 +3,7 @@
 //! `cargo test` leaves them out; `cargo thorough` runs them, and so does CI.
 
 mod erased;
+mod hangs;
 mod liveness;
 #[path = "../all/outcomes.rs"]
 mod outcomes;

@@ -6,12 +6,12 @@
 //! the difference before writing down the new one.
 
 use crate::outcomes::{LIMITS, all_see, report, verdicts};
+use locklab_contract::contract::{Fencing, Guarantee};
+use locklab_contract::goal::Goal;
 use locklab_models::{Bound, CheckOutcome, ModelCheck, catalogue};
-use locklab_protocols::contract::{Fencing, Guarantee};
 use locklab_protocols::locks;
 use locklab_protocols::locks::raft::models::RaftReach;
 use locklab_protocols::locks::two_phase::models::TwoPhaseSize;
-use locklab_protocols::spec::Goal;
 
 #[test]
 fn three_clients_of_ttl_lose_nothing_behind_a_full_fence() {
@@ -55,7 +55,7 @@ fn redlock_forgets_a_vote_with_a_crash() {
 /// holder itself need not notice.
 #[test]
 fn redlock_has_one_owner_when_a_lease_ends() {
-    let report = report(&locks::redlock::models::redlock_connected((3, 2), 0, 1));
+    let report = report(&locks::redlock::models::redlock_connected(3, 2, 0, 1));
     assert_eq!(verdicts(&report), [("grant-exclusion", 0)]);
     assert_eq!(report.unique, 110_771);
 }

@@ -3,13 +3,13 @@
 //! A number that changes says that the model has changed: more or fewer things can happen. Explain
 //! the difference before writing down the new one.
 
+use locklab_contract::contract::Guarantee;
+use locklab_contract::goal::Goal;
+use locklab_contract::model::{CrashingNodes, ModelConfig};
 use locklab_models::{CheckOutcome, CheckReport, Limits, ModelCheck, Reductions};
-use locklab_protocols::contract::Guarantee;
 use locklab_protocols::locks;
 use locklab_protocols::locks::raft::Raft;
 use locklab_protocols::locks::raft::models::RaftSize;
-use locklab_protocols::model::{CrashingNodes, ModelConfig};
-use locklab_protocols::spec::Goal;
 
 const LIMITS: Limits = Limits { threads: 1, breadth: 1_000_000, states: 1_000_000 };
 

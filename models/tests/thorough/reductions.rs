@@ -2,11 +2,11 @@
 
 pub(crate) mod mutated;
 
+use locklab_contract::contract::{Erased, Fencing, Guarantee};
+use locklab_contract::model::{CrashingNodes, FENCING, ModelConfig};
 use locklab_models::{CheckOutcome, CheckReport, Limits, ModelCheck, Reductions};
-use locklab_protocols::contract::{Erased, Fencing, Guarantee};
 use locklab_protocols::locks::ttl::{Ttl, models as ttl};
 use locklab_protocols::locks::two_phase::models::{TwoPhaseSize, two_phase_connected};
-use locklab_protocols::model::{CrashingNodes, FENCING, ModelConfig};
 use mutated::Mutant;
 
 const LIMITS: Limits = Limits { threads: 1, breadth: 1_000_000, states: 1 };
@@ -47,7 +47,7 @@ fn compare(config: &ModelConfig<Erased>) -> (Vec<Guarantee>, [bool; 6]) {
 /// Returns small models of a mutant in which any message may be late: with a retry, with a timeout
 /// and a second acquire, with a server crash, and with a client crash.
 fn small_models(mutant: Mutant) -> [ModelConfig<Erased>; 4] {
-    let base = ModelConfig::new(mutant, 2, 1, Fencing::ReadsAndWrites).with_alike_nodes(2);
+    let base = ModelConfig::new(mutant, 2, 1, Fencing::ReadsAndWrites).with_symmetric_nodes(2);
     let base = base.ignoring(&[Guarantee::MutualExclusion]).checking(Guarantee::LeaseKept);
     let base = base.with_instant_work().with_bounds(|all| (all.expiries, all.prompt) = (1, true));
     let crash = |nodes| {
@@ -91,19 +91,21 @@ fn reductions_keep_the_verdicts_with_bounded_delays() {
 
 #[test]
 fn each_reduction_saves_states_on_ttl() {
-    let config = ttl::ttl(2, 1, Fencing::ReadsAndWrites).with_alike_nodes(2).with_second_tries();
+    let config =
+        ttl::ttl(2, 1, Fencing::ReadsAndWrites).with_symmetric_nodes(2).with_second_tries();
     let config = config.with_instant_work().with_bounds(|bounds| bounds.prompt = true);
     assert_eq!(compare(&config.erased()), (vec![Guarantee::MutualExclusion], [true; 6]));
 }
 
 #[test]
 fn reductions_keep_the_verdicts_of_built_in_locks() {
-    let forgetful = ttl::ttl(2, 1, Fencing::ReadsAndWrites).on_connections().with_alike_nodes(2);
+    let forgetful =
+        ttl::ttl(2, 1, Fencing::ReadsAndWrites).on_connections().with_symmetric_nodes(2);
     let forgetful =
         forgetful.with_bounds(|all| (all.crashes, all.crashing) = (1, CrashingNodes::Servers));
     let found = compare(&forgetful.erased()).0;
     assert!(FENCING.iter().all(|guarantee| found.contains(guarantee)), "{found:?}");
-    let writes_only = ttl::ttl(2, 1, Fencing::Writes).with_alike_nodes(2);
+    let writes_only = ttl::ttl(2, 1, Fencing::Writes).with_symmetric_nodes(2);
     assert!(compare(&writes_only.erased()).0.contains(&Guarantee::NoLostUpdate));
     let size = TwoPhaseSize { participants: 1, ..TwoPhaseSize::default() };
     let mut two_phase = two_phase_connected(size, 1).checking(Guarantee::NoLostUpdate);

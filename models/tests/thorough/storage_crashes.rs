@@ -1,9 +1,9 @@
 //! The model reports a write that survives the storage's crash, as the simulator does.
 
+use locklab_contract::contract::Guarantee;
+use locklab_contract::model::ModelSize;
 use locklab_models::{CheckOutcome, Limits, model_checks};
-use locklab_protocols::contract::Guarantee;
 use locklab_protocols::locks::descriptions;
-use locklab_protocols::model::ModelSize;
 
 /// This lock's tokens can repeat, so its models include the storage.
 #[test]

@@ -1,19 +1,19 @@
 //! The timed model: the border of a lease from both sides, pinned, and a lock that it must catch.
 
+use locklab_contract::contract::{Effect, Erased, Event, Portable};
+use locklab_contract::family::{Description, Family};
+use locklab_contract::model::{BorderAxes, BorderVisitor, TICK, TimedBorder, TimedConfig};
+use locklab_contract::prelude::*;
+use locklab_contract::system::SystemTimer;
+use locklab_locks_redis::common::keys::Keys;
+use locklab_locks_redis::common::message::RedisMessage;
+use locklab_locks_redis::common::{Redis, RedisClientTimer, RedisSettings};
 use locklab_models::timed::border::{BorderCell, BorderSide, LeaseBorder, borders, draw};
 use locklab_models::timed::{TimedModel, check};
-use locklab_protocols::contract::{Effect, Erased, Event, Portable};
-use locklab_protocols::family::{Description, Family};
 use locklab_protocols::locks::redlock::models::redlock_border;
 use locklab_protocols::locks::ttl::models::ttl_border;
 use locklab_protocols::locks::ttl::{Ttl, TtlClient};
 use locklab_protocols::locks::{self, Visitor, descriptions};
-use locklab_protocols::model::{BorderAxes, BorderVisitor, TICK, TimedBorder, TimedConfig};
-use locklab_protocols::prelude::*;
-use locklab_protocols::redis::keys::Keys;
-use locklab_protocols::redis::message::RedisMessage;
-use locklab_protocols::redis::{Redis, RedisClientTimer, RedisSettings};
-use locklab_protocols::system::SystemTimer;
 use stateright::{Checker, Model};
 
 const MOST: usize = 20_000_000;

@@ -1,13 +1,13 @@
 //! Random walks: the same for the same seed, far beyond the bounds of a search, and able to find.
 
+use locklab_contract::contract::{Fencing, Guarantee};
+use locklab_contract::model::ModelSize;
 use locklab_models::defaults::{combined_models, walk_steps};
 use locklab_models::{ModelCheck, WalkLimits, beyond, walk};
-use locklab_protocols::contract::{Fencing, Guarantee};
 use locklab_protocols::locks;
-use locklab_protocols::model::ModelSize;
 
-fn walks(seed: u64, most: u64) -> WalkLimits {
-    WalkLimits { seed, most, longest: 400 }
+fn walks(seed: u64, max: u64) -> WalkLimits {
+    WalkLimits { seed, max, longest: 400 }
 }
 
 /// A guarantee that is known to break, breaks in some walk, and the walk can be taken again.

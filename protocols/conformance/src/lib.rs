@@ -17,9 +17,9 @@ pub mod restarts;
 pub mod transcripts;
 pub mod worlds;
 
-use locklab_core::contract::{DiskChange, Portable, Protocol};
-use locklab_core::family::{Configurable, Family};
-use locklab_core::id::LockId;
+use locklab_contract::contract::{DiskChange, Portable, Protocol};
+use locklab_contract::family::{Configurable, Family};
+use locklab_contract::id::LockId;
 use std::fmt::Display;
 use std::path::Path;
 

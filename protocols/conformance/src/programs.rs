@@ -15,9 +15,7 @@ macro_rules! need_programs {
 /// Returns true if all programs in a space-separated list are on the `PATH`.
 #[doc(hidden)]
 pub fn are_installed(names: &str, test: &str) -> bool {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let is_installed = |name| std::env::split_paths(&path).any(|it| it.join(name).is_file());
-    let missing = names.split_whitespace().find(|name| !is_installed(*name));
+    let missing = names.split_whitespace().find(|name| which::which(name).is_err());
     if let Some(name) = missing {
         // The test harness would hide the output of `eprintln!`, because the test passes.
         let _ =

@@ -2,8 +2,8 @@
 //! the difference; then `LOCKLAB_REWRITE=1 cargo test --lib promises` rewrites the file.
 
 use super::{Conformance, compare_with_golden};
-use locklab_core::contract::{Protocol, Semantics};
-use locklab_core::family::Family;
+use locklab_contract::contract::{Protocol, Semantics};
+use locklab_contract::family::Family;
 use std::fmt::Write;
 use std::path::Path;
 

@@ -5,8 +5,8 @@
 
 use crate::Conformance;
 use crate::worlds::World;
-use locklab_core::contract::{Erased, Protocol};
-use locklab_core::family::Family;
+use locklab_contract::contract::{Erased, Protocol};
+use locklab_contract::family::Family;
 use std::path::Path;
 
 /// Runs each lock of a family, with each of its variants, and interrupts a quarter of the syncs.
@@ -14,7 +14,7 @@ pub fn check<F: Family<Protocol: Conformance>>(_: &Path) {
     for lock in F::locks() {
         for (seed, (settings, variant)) in (1..).zip(lock.usual.variants()) {
             println!("{}{settings}", variant.name());
-            World::new(&Erased::new(variant.in_a_small_world()), seed).interrupting_syncs().play();
+            World::new(&Erased::new(variant.in_a_small_world()), seed).interrupting_syncs().run();
         }
     }
 }

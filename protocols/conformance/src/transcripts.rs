@@ -8,7 +8,7 @@ mod script;
 mod words;
 
 use super::Conformance;
-use locklab_core::family::Family;
+use locklab_contract::family::Family;
 use std::path::Path;
 
 /// Runs every transcript of a family.

@@ -10,8 +10,8 @@
 mod world;
 
 use super::{Conformance, compare_with_golden};
-use locklab_core::contract::Erased;
-use locklab_core::family::Family;
+use locklab_contract::contract::Erased;
+use locklab_contract::family::Family;
 use std::path::Path;
 pub(crate) use world::World;
 
@@ -21,7 +21,7 @@ const SEEDS: std::ops::RangeInclusive<u64> = 1..=5;
 pub fn check<F: Family<Protocol: Conformance>>(directory: &Path) {
     let locks: Vec<_> =
         F::locks().iter().map(|lock| Erased::new(lock.usual.in_a_small_world())).collect();
-    let of = |seed| -> String { locks.iter().map(|lock| World::new(lock, seed).play()).collect() };
+    let of = |seed| -> String { locks.iter().map(|lock| World::new(lock, seed).run()).collect() };
     let lines: String = SEEDS.map(of).collect();
     compare_with_golden(directory, "worlds", &lines);
 }

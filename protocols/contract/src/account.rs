@@ -56,7 +56,7 @@ impl Account {
 
     /// Returns true if [`look_at_all`](Self::look_at_all) would report nothing. Most steps change
     /// no owner, and this is the fastest way to detect that.
-    pub fn is_up_to_date(&self, servers: &(impl ServerView + ?Sized), locks: u32) -> bool {
+    pub(crate) fn is_up_to_date(&self, servers: &(impl ServerView + ?Sized), locks: u32) -> bool {
         if servers.servers() == 0 {
             return true;
         }
@@ -72,17 +72,17 @@ impl Account {
 
     /// Updates the owners of the lock that a server reported on. `ran_out` returns whether an
     /// owner's lease expired on a server.
-    pub fn hear(
+    pub fn on_lease_event(
         &mut self,
         servers: &dyn ServerView,
-        told: LeaseEvent,
+        reported: LeaseEvent,
         ran_out: &dyn Fn(LockId, Owner) -> bool,
         report: &mut dyn FnMut(Event),
     ) {
         if servers.servers() == 0 {
-            return self.on_peer_event(told, report);
+            return self.on_peer_event(reported, report);
         }
-        if let LeaseEvent::Granted { lock, owner, .. } = told {
+        if let LeaseEvent::Granted { lock, owner, .. } = reported {
             let is_over_at_once = servers.semantics().lease_precedes_grant
                 && ran_out(lock, owner)
                 && !self.owners(lock).contains(&owner);
@@ -90,7 +90,7 @@ impl Account {
                 self.unlisted.insert((lock, owner));
             }
         }
-        self.look(servers, told.lock(), ran_out, report);
+        self.look(servers, reported.lock(), ran_out, report);
     }
 
     /// Updates the owners of every lock from 1 to `locks`. Call it after a server crashes or
@@ -111,8 +111,8 @@ impl Account {
     }
 
     /// Updates the owners of a lock without servers from a peer's report.
-    fn on_peer_event(&mut self, told: LeaseEvent, report: &mut dyn FnMut(Event)) {
-        let (lock, owner) = match told {
+    fn on_peer_event(&mut self, reported: LeaseEvent, report: &mut dyn FnMut(Event)) {
+        let (lock, owner) = match reported {
             LeaseEvent::Granted { lock, owner, .. } => {
                 let owners = self.owners.entry(lock).or_default();
                 if let Err(place) = owners.binary_search(&owner) {
@@ -226,8 +226,8 @@ impl Account {
         let before = self.owners.get(&lock).map_or(&[][..], Vec::as_slice);
         let mut ended_before = |owner| !self.ended.is_empty() && self.ended.remove(&(lock, owner));
         for owner in before.iter().copied().chain(unlisted(&self.unlisted, lock)) {
-            let told = ended_before(owner);
-            if !now.contains(&owner) && !told && ran_out(lock, owner) {
+            let reported = ended_before(owner);
+            if !now.contains(&owner) && !reported && ran_out(lock, owner) {
                 report(Event::LeaseEnded { lock, owner });
             }
         }

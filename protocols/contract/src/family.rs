@@ -9,7 +9,7 @@ mod compiled;
 mod settings;
 
 pub use compiled::CompiledFamily;
-pub use settings::{Configurable, Setting, UNDOCUMENTED, Values, configured, settings};
+pub use settings::{Configurable, InvalidSetting, Setting, UNDOCUMENTED, Values, settings};
 
 use crate::contract::{Erased, Portable, Protocol};
 use crate::model::{BorderVisitor, ErasedBorder, ModelConfig, ModelSize, TimedBorder};
@@ -52,7 +52,10 @@ pub trait Family: Sized + 'static {
     }
 
     /// Returns the lock with the given number of servers; `None` if the number is fixed.
-    fn on_servers(_: &Self::Protocol, _servers: usize) -> Option<Result<Self::Protocol, String>> {
+    fn on_servers(
+        _: &Self::Protocol,
+        _servers: usize,
+    ) -> Option<Result<Self::Protocol, InvalidSetting>> {
         None
     }
 
@@ -60,9 +63,8 @@ pub trait Family: Sized + 'static {
     ///
     /// # Errors
     ///
-    /// Returns the key of an invalid setting and the reason, worded to follow the key in a
-    /// sentence.
-    fn settled(protocol: Self::Protocol) -> Result<Self::Protocol, (String, String)> {
+    /// Fails if a setting is invalid.
+    fn settled(protocol: Self::Protocol) -> Result<Self::Protocol, InvalidSetting> {
         Ok(protocol)
     }
 
@@ -176,7 +178,7 @@ pub struct Description {
 /// Builds a described lock with the given settings and optional number of servers. An error
 /// contains the key of a setting and the reason.
 pub type BuildLock =
-    fn(&Description, &Map<String, Value>, Option<usize>) -> Result<Erased, (String, String)>;
+    fn(&Description, &Map<String, Value>, Option<usize>) -> Result<Erased, InvalidSetting>;
 
 impl Description {
     /// Returns true if the lock has a setting with this key.
@@ -193,7 +195,7 @@ impl Description {
         &self,
         values: &Map<String, Value>,
         servers: Option<usize>,
-    ) -> Result<(), (String, String)> {
+    ) -> Result<(), InvalidSetting> {
         self.build.map_or(Ok(()), |build| build(self, values, servers).map(drop))
     }
 
@@ -316,7 +318,7 @@ pub fn build<F: Family>(
     usual: &F::Protocol,
     values: &Map<String, Value>,
     servers: Option<usize>,
-) -> Result<F::Protocol, (String, String)> {
+) -> Result<F::Protocol, InvalidSetting> {
     build_with::<F>(usual, &settings(usual), values, servers)
 }
 
@@ -327,16 +329,12 @@ fn build_with<F: Family>(
     known: &[Setting],
     values: &Map<String, Value>,
     servers: Option<usize>,
-) -> Result<F::Protocol, (String, String)> {
+) -> Result<F::Protocol, InvalidSetting> {
     check_keys(values, &F::unused(usual), F::voids())?;
     let protocol = settings::configured_with(usual, known, values)?;
     let servers = servers.filter(|_| !values.contains_key(F::servers_key()));
     let chosen = servers.and_then(|servers| F::on_servers(&protocol, servers));
-    let protocol = match chosen {
-        None => protocol,
-        Some(chosen) => chosen.map_err(|why| ("servers".to_owned(), why))?,
-    };
-    F::settled(protocol)
+    F::settled(chosen.transpose()?.unwrap_or(protocol))
 }
 
 /// Rejects settings that the lock does not use, or that a flag disables.
@@ -344,14 +342,14 @@ fn check_keys(
     values: &Map<String, Value>,
     unused: &[&str],
     voids: &[(&str, &[&str])],
-) -> Result<(), (String, String)> {
+) -> Result<(), InvalidSetting> {
     if let Some(key) = values.keys().find(|key| unused.contains(&key.as_str())) {
-        return Err((key.clone(), "is not a setting of this lock".to_owned()));
+        return Err(InvalidSetting::new(key, "is not a setting of this lock"));
     }
     for (flag, voided) in voids {
         let key = voided.iter().find(|key| values.contains_key(**key));
         if let Some(key) = key.filter(|_| values.get(*flag) == Some(&Value::Bool(true))) {
-            return Err(((*key).to_owned(), format!("has no effect when `{flag}` is true")));
+            return Err(InvalidSetting::new(key, format!("has no effect when `{flag}` is true")));
         }
     }
     Ok(())

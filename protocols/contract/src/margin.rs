@@ -1,5 +1,6 @@
 //! Computes the safety margin of a lease under clock drift.
 
+use crate::family::InvalidSetting;
 use crate::time::nanos;
 use std::time::Duration;
 
@@ -11,22 +12,22 @@ pub fn percent(duration: Duration, numerator: u32, denominator: u32) -> Duration
 
 /// The minimum validity of a lease. With less, a client's grants expire before it can use them, and
 /// it retries forever.
-const LEAST_VALIDITY: Duration = Duration::from_millis(1);
+const MIN_VALIDITY: Duration = Duration::from_millis(1);
 
 /// Rejects a lease that leaves a client too little validity.
 ///
 /// # Errors
 ///
 /// Returns the key of the lease setting and the reason.
-pub fn check_validity(lease: Duration, validity: Duration) -> Result<(), (String, String)> {
-    if validity >= LEAST_VALIDITY {
+pub fn check_validity(lease: Duration, validity: Duration) -> Result<(), InvalidSetting> {
+    if validity >= MIN_VALIDITY {
         return Ok(());
     }
     let why = format!(
         "is {lease:?}, which leaves clients only {validity:?} after the drift margin \
              (`drift_percent`)"
     );
-    Err(("lease".to_owned(), why))
+    Err(InvalidSetting::new("lease", why))
 }
 
 /// The validity and the length of a lease: the difference is the margin.

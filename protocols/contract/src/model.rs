@@ -13,11 +13,11 @@ mod size;
 mod timed;
 
 pub use border::{BorderAxes, BorderVisitor, ErasedBorder, TimedBorder};
-pub use bounds::{Bounds, CrashingNodes, MOST_IN_FLIGHT};
-pub use config::{ABOUT_TOKENS, CONTENTION, FENCING, ModelConfig, VIEWS};
+pub use bounds::{Bounds, CrashingNodes, MAX_IN_FLIGHT};
+pub use config::{ABOUT_TOKENS, FENCING, ModelConfig};
 pub use constraint::{
     Landmark, LandmarkPredicate, ServerPredicate, StateConstraint, TimerPredicate,
 };
-pub use prelude::{Prelude, PreludeStep};
+pub use prelude::{Prelude, PreludeStage};
 pub use size::ModelSize;
 pub use timed::{MeasuredTimerPredicate, TICK, TimeBounds, TimedConfig};

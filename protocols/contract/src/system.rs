@@ -17,7 +17,6 @@ mod tests;
 
 pub use any_system::{AnySystem, SystemBuilder};
 pub use handles::{ChangeHandle, MessageHandle, TimerHandle};
-#[doc(hidden)]
 pub use isolation::Isolation;
 pub use node_machine::NodeMachine;
 pub use pending::{HostInput, PendingEffect, PendingEffects};
@@ -254,6 +253,16 @@ impl<P: Protocol> System<P> {
         let NodeId::Client(id) = node else { return Vec::new() };
         let client = self.clients[id.index()].node();
         client.map(|client| client.operated(act)).unwrap_or_default()
+    }
+
+    /// Stops checking the steps of the running servers against their rules.
+    pub fn stop_checking_rules(&mut self) {
+        self.servers.iter_mut().filter_map(Machine::node_mut).for_each(Node::stop_checking_rules);
+    }
+
+    /// Returns the running clients.
+    pub fn clients(&self) -> impl Iterator<Item = &P::Client> {
+        self.clients.iter().filter_map(Machine::node).map(ClientProcess::client)
     }
 
     /// Kills the process of a node; its disk stays as it is.

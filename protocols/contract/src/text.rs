@@ -179,6 +179,18 @@ impl<'de> Deserialize<'de> for SignedDuration {
     }
 }
 
+/// Returns true for a character that is not seen itself, but does something: controls, breaks, marks of
+/// direction, marks without a width, tags, and what XML forbids.
+pub fn is_hidden(sign: char) -> bool {
+    sign.is_control()
+        || matches!(
+            sign,
+            '\u{ad}' | '\u{61c}' | '\u{180e}' | '\u{feff}' | '\u{fff9}'..='\u{fffb}'
+                | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}'
+                | '\u{fffe}' | '\u{ffff}' | '\u{e0000}'..='\u{e007f}'
+        )
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,15 +1,12 @@
 //! Turns a node's panic into the result of one run.
 //!
-//! A panic is a violation of `agreement` that needs no promise. [`Guarantee`](crate::contract::Guarantee)
-//! and [`Verdict`] are frozen, so the beginning of its reason marks it. Only this module knows that.
+//! A panic is a violation of `agreement` that needs no promise; see
+//! [`ViolationCause::Panic`](crate::spec::ViolationCause::Panic).
 
-use crate::spec::Verdict;
 use std::cell::Cell;
 use std::fmt::Display;
 use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
 use std::sync::Once;
-
-const MARK: &str = "a panic in ";
 
 /// Is called where a panic begins, before its stack unwinds.
 pub type Witness = fn(&PanicHookInfo<'_>);
@@ -31,20 +28,7 @@ impl Panic {
     /// Describes it as the reason of a violation.
     pub fn reason(&self, node: impl Display) -> String {
         let place = self.location.as_ref().map(|it| format!(" at {it}")).unwrap_or_default();
-        format!("{MARK}{node}{place}: {}", self.message)
-    }
-}
-
-/// Returns true for a [`Panic::reason`], also after the time that a report puts before it.
-pub fn is_panic(reason: &str) -> bool {
-    let timed = reason.strip_prefix("at ").and_then(|rest| rest.split_once(": "));
-    timed.map_or(reason, |(_, reason)| reason).starts_with(MARK)
-}
-
-impl Verdict {
-    /// Returns true if it reports the panic of a node.
-    pub fn is_panic(&self) -> bool {
-        matches!(self, Self::Broken { reason, .. } if is_panic(reason))
+        format!("a panic in {node}{place}: {}", self.message)
     }
 }
 
@@ -67,9 +51,9 @@ pub fn catch<T>(code: impl FnOnce() -> T) -> Result<T, Box<Panic>> {
 pub fn catch_with<T>(witness: Witness, code: impl FnOnce() -> T) -> Result<T, Box<Panic>> {
     static HOOK: Once = Once::new();
     HOOK.call_once(install_hook);
-    WITNESS.set(Some(witness));
+    let outer = WITNESS.replace(Some(witness));
     let result = panic::catch_unwind(AssertUnwindSafe(code));
-    WITNESS.set(None);
+    WITNESS.set(outer);
     result.map_err(|payload| describe(&*payload))
 }
 

@@ -3,28 +3,28 @@
 //! A lock is checked from three viewpoints:
 //!
 //! - The *servers* record who owns it
-//!   ([`GrantExclusion`](crate::contract::Guarantee::GrantExclusion),
-//!   [`LeaseKept`](crate::contract::Guarantee::LeaseKept)).
+//!   ([`GrantExclusion`](locklab_contract::contract::Guarantee::GrantExclusion),
+//!   [`LeaseKept`](locklab_contract::contract::Guarantee::LeaseKept)).
 //! - The *holders* act on the last response that they received
-//!   ([`MutualExclusion`](crate::contract::Guarantee::MutualExclusion)).
-//! - The *data* is read and written ([`FencedWrites`](crate::contract::Guarantee::FencedWrites),
-//!   [`OwnerServed`](crate::contract::Guarantee::OwnerServed),
-//!   [`NoLostUpdate`](crate::contract::Guarantee::NoLostUpdate)), and jobs are run
-//!   ([`NoDoubleRun`](crate::contract::Guarantee::NoDoubleRun)).
+//!   ([`MutualExclusion`](locklab_contract::contract::Guarantee::MutualExclusion)).
+//! - The *data* is read and written ([`FencedWrites`](locklab_contract::contract::Guarantee::FencedWrites),
+//!   [`OwnerServed`](locklab_contract::contract::Guarantee::OwnerServed),
+//!   [`NoLostUpdate`](locklab_contract::contract::Guarantee::NoLostUpdate)), and jobs are run
+//!   ([`NoDoubleRun`](locklab_contract::contract::Guarantee::NoDoubleRun)).
 //!
 //! These can disagree. A holder that pauses beyond its lease is wrong while the servers are right,
 //! and whether an update is lost then depends on fencing. A failover that loses a lock is wrong
 //! from all three viewpoints.
 //!
 //! The remaining guarantees cover fencing tokens
-//! ([`TokenOrder`](crate::contract::Guarantee::TokenOrder)), liveness
-//! ([`Progress`](crate::contract::Guarantee::Progress),
-//! [`DeadlockFree`](crate::contract::Guarantee::DeadlockFree)) and the history as a whole
-//! ([`Linearizable`](crate::contract::Guarantee::Linearizable); see [`linearizable`]).
+//! ([`TokenOrder`](locklab_contract::contract::Guarantee::TokenOrder)), liveness
+//! ([`Progress`](locklab_contract::contract::Guarantee::Progress),
+//! [`DeadlockFree`](locklab_contract::contract::Guarantee::DeadlockFree)) and the history as a whole
+//! ([`Linearizable`](locklab_contract::contract::Guarantee::Linearizable); see [`linearizable`]).
 //!
 //! # How a run is checked
 //!
-//! [`Monitors`] consumes [observations](crate::contract::Observation) one at a time and records the
+//! [`Monitors`] consumes [observations](locklab_contract::contract::Observation) one at a time and records the
 //! first violation of each guarantee, with its time and reason. Its memory use grows with the
 //! number of clients and locks, not with the length of the run. Equal streams produce equal
 //! monitors with equal hashes, so the model checker can include them in its state.
@@ -36,7 +36,7 @@
 //!   because only one client used the lock. The reason states what was missing.
 //! - [`Unknown`](Verdict::Unknown): the check was inconclusive.
 //! - [`Broken`](Verdict::Broken): the guarantee was violated. Whether that is a bug depends on what
-//!   the protocol [promises](crate::contract::Promise) and under which assumptions.
+//!   the protocol [promises](locklab_contract::contract::Promise) and under which assumptions.
 //!
 //! Neither `NotExercised` nor `Unknown` ever counts as held.
 
@@ -69,8 +69,7 @@ mod verdict;
 
 pub use goal::Goals;
 #[doc(inline)]
-pub use locklab_contract::goal::Goal;
 pub use monitor::MonitorSettings;
 pub use monitors::Monitors;
 pub use no_double_run::JobCounts;
-pub use verdict::Verdict;
+pub use verdict::{Verdict, ViolationCause};

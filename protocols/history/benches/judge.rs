@@ -8,7 +8,7 @@
 //! per operation relative to the smallest size: 1 is linear, and quadratic would be 10 per row.
 
 use locklab_core::spec::linearizable::Budget;
-use locklab_history::{Layout, ReadOptions, RecordedHistory};
+use locklab_history::{ReadOptions, RecordedHistory};
 use std::hint::black_box;
 use std::time::{Duration, Instant};
 
@@ -127,9 +127,9 @@ fn history(shape: &Shape, operations: usize) -> String {
 #[expect(clippy::disallowed_methods, reason = "a benchmark measures real time")]
 fn seconds(text: &str, shape: &Shape) -> f64 {
     let start = Instant::now();
-    let mut layout = Layout::default();
-    layout.skew = shape.skew.map(Duration::from_millis);
-    let history = RecordedHistory::read_with(text, ReadOptions::default(), &layout);
+    let options =
+        ReadOptions { skew: shape.skew.map(Duration::from_millis), ..ReadOptions::default() };
+    let history = RecordedHistory::read(text, &options);
     let history = history.expect("a history");
     let report = history.check(None, Budget::default());
     assert!(!report.is_held(), "no finding: {report:?}");

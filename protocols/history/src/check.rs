@@ -4,19 +4,17 @@ use crate::details::returned;
 use crate::holds::Holds;
 use crate::model::LockModel;
 use crate::recorded::RecordedHistory;
-use crate::skew::reconsider;
-use locklab_core::contract::{Guarantee, Sharing};
+use locklab_contract::contract::{Guarantee, Sharing};
+use locklab_contract::time::Time;
 use locklab_core::spec::linearizable::{
     Budget, History, HistoryVerdict, LockAction, LockSemantics, MutexSemantics, OperationOutcome,
     check,
 };
 use locklab_core::spec::{MonitorSettings, Monitors, Verdict};
-use locklab_core::time::Time;
 use std::time::Duration;
 
 /// The result of checking a history.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct HistoryReport {
     /// The lock model that was applied.
     pub model: LockModel,
@@ -52,6 +50,13 @@ impl HistoryReport {
 impl RecordedHistory {
     /// Checks the history against a lock model, or against the one that its operations suggest.
     pub fn check(&self, semantics: Option<LockSemantics>, budget: Budget) -> HistoryReport {
+        let mut report = self.check_as_read(semantics, budget);
+        self.apply_doubts(&mut report.verdicts);
+        report.without_stale_evidence()
+    }
+
+    /// Checks the rows that were read, with each field that could be a part of the lock's name.
+    fn check_as_read(&self, semantics: Option<LockSemantics>, budget: Budget) -> HistoryReport {
         let mut report = self.check_as_named(semantics, budget);
         if !report.is_broken() {
             return report;
@@ -74,7 +79,7 @@ impl RecordedHistory {
                 }
             }
         }
-        report.without_stale_evidence()
+        report
     }
 
     /// Checks the history with the locks that were read.
@@ -105,16 +110,29 @@ impl RecordedHistory {
         let has_expiry = || self.rows().iter().any(|it| it.action == LockAction::LeaseEnded);
         // The monitor assumes one clock, and that a holder works until it calls release.
         let needs_holds = self.terms.is_leased || self.skew.is_some() || has_owners && has_expiry();
-        verdicts.extend(monitor(&self.for_monitors(), model.semantics, has_owners && !needs_holds));
+        let watches_holders = has_owners && !needs_holds;
+        if watches_holders
+            || self.rows().iter().any(|it| matches!(it.outcome, OperationOutcome::Ok(Some(_))))
+        {
+            verdicts.extend(monitor(&self.for_monitors(), model.semantics, watches_holders));
+        }
         for (_, verdict) in &mut verdicts {
             if let Verdict::Broken { reason, .. } | Verdict::Unknown { reason } = verdict {
                 *reason = self.translate(reason);
             }
         }
-        if needs_holds {
+        if needs_holds || verdicts.iter().any(|(_, it)| self.explanation(it).is_some()) {
+            verdicts.retain(|(guarantee, _)| *guarantee != Guarantee::MutualExclusion);
             self.apply_timing(&mut verdicts, model.semantics, history.semaphore);
         }
-        HistoryReport { model, verdicts, failing_prefix, alternative }.without_stale_evidence()
+        let is_held =
+            |it: &&mut (Guarantee, Verdict)| **it == (Guarantee::MutualExclusion, Verdict::Held);
+        if let Some((_, verdict)) = verdicts.iter_mut().find(is_held).filter(|_| self.hides_order) {
+            let (sharing, nests) = sharing_of(model.semantics);
+            let holds = Holds::find(self.rows(), &self.details, nests);
+            *verdict = self.hidden_order(&holds, sharing).unwrap_or(Verdict::Held);
+        }
+        HistoryReport { model, verdicts, failing_prefix, alternative }
     }
 
     /// Adds mutual exclusion to the verdicts, and corrects the others for leases and skew.
@@ -125,15 +143,12 @@ impl RecordedHistory {
         may_be_semaphore: bool,
     ) {
         let watched = semantics.for_monitors();
-        let (sharing, nests) = match semantics {
-            LockSemantics::Semaphore { permits } => (Sharing::Permits(permits), true),
-            _ => (watched.sharing, watched.reentrant),
-        };
-        for (guarantee, verdict) in verdicts.iter_mut().filter(|_| self.skew() > 0) {
-            reconsider(verdict, || match guarantee {
+        let (sharing, nests) = sharing_of(semantics);
+        for (guarantee, verdict) in verdicts.iter_mut() {
+            self.reconsider(verdict, || match guarantee {
                 Guarantee::TokenOrder => self.certain_stale_token(),
                 _ => self
-                    .certain_early_grant(sharing)
+                    .certain_early_grant(sharing, nests)
                     .or_else(|| watched.fenced.then(|| self.certain_stale_token())?),
             });
         }
@@ -174,6 +189,15 @@ impl RecordedHistory {
             self.moment_of(release, released),
         );
         Verdict::broken(self.rank_time(renewed), reason)
+    }
+}
+
+/// Returns who may hold a lock together, and true if a holder may acquire it again.
+fn sharing_of(semantics: LockSemantics) -> (Sharing, bool) {
+    let watched = semantics.for_monitors();
+    match semantics {
+        LockSemantics::Semaphore { permits } => (Sharing::Permits(permits), true),
+        _ => (watched.sharing, watched.reentrant),
     }
 }
 

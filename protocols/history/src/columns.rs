@@ -1,6 +1,8 @@
 //! Finds the fields of an operation among the columns of a table or the keys of a JSON object.
 
+use crate::problem::Problem;
 use crate::time::TimeUnit;
+use std::cell::Cell;
 use std::str::FromStr;
 
 /// A field of an operation.
@@ -20,7 +22,7 @@ pub(crate) enum Field {
     /// The only time of an event.
     Time,
     Lease,
-    /// Free text that may describe an event. It counts only without an action.
+    /// Free text that may describe an event. It counts only if the action does not.
     Message,
     /// The columns that the user wants ignored.
     Ignore,
@@ -37,7 +39,7 @@ const FIELDS: [(Field, &str, &str); 15] = [
         Field::Client,
         "client clientid process",
         "client process owner holder lockowner lockholder worker node host hostname pod instance \
-         thread pid session actor",
+         thread pid session actor machine container logstream",
     ),
     (
         Field::Lock,
@@ -65,7 +67,7 @@ const FIELDS: [(Field, &str, &str); 15] = [
     (
         Field::Time,
         "time timestamp ts",
-        "logged created eventtime eventtimestamp eventts occurred recorded asctime when",
+        "logged created eventtime eventtimestamp eventts occurred recorded asctime when realtime",
     ),
     (
         Field::Lease,
@@ -73,7 +75,11 @@ const FIELDS: [(Field, &str, &str); 15] = [
         "lease ttl leasettl leasetimeout tolive most expire expires expiry expiration until \
          lockeduntil validuntil leaseuntil leaseexpires leaseexpiry leaseexpiration",
     ),
-    (Field::Message, "message msg", "log textpayload"),
+    (
+        Field::Message,
+        "message msg renderedmessage m textpayload",
+        "log line mt messagetemplate body",
+    ),
     (Field::Ignore, "ignore", ""),
 ];
 
@@ -82,6 +88,9 @@ const FILLERS: &str = "id name type";
 const TIME_FILLERS: &str = "at on t ts time timestamp date datetime utc unix epoch op";
 const TIME_WORDS: &str = "at t ts time timestamp date datetime epoch";
 const LEASE_FILLERS: &str = "lock duration length period time at in after for utc";
+
+/// The names of a log level. A record that has one is from a log, where most are not events.
+const LEVEL_NAMES: &str = "level lvl levelname loglevel severity";
 
 impl Field {
     pub(crate) fn name(self) -> &'static str {
@@ -100,7 +109,7 @@ pub(crate) fn normalized(word: &str) -> String {
 
 /// Returns true if a list of words that are separated by spaces has this one.
 pub(crate) fn is_among(word: &str, list: &str) -> bool {
-    list.split_whitespace().any(|known| known == word)
+    list.contains(word) && list.split_ascii_whitespace().any(|known| known == word)
 }
 
 /// Splits `startTimeMs`, `start_time_ms` or `Start time (ms)` into lowercase words.
@@ -154,24 +163,39 @@ fn meanings(column: &str) -> Vec<Field> {
     meanings
 }
 
+impl std::fmt::Display for Field {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(self.name())
+    }
+}
+
 /// The user's choice of the column for a field, written `FIELD=COLUMN`.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct ColumnChoice {
     field: Field,
     column: String,
 }
 
-impl FromStr for ColumnChoice {
-    type Err = String;
+/// Why a text is not a [`ColumnChoice`].
+#[derive(Debug, thiserror::Error)]
+pub enum InvalidColumnChoice {
+    /// It lacks the `=` or the column.
+    #[error("expected FIELD=COLUMN, such as `client=pod`")]
+    Syntax,
+    /// No field has this name.
+    #[error("`{0}` is not a field; the fields are {known}", known = FIELDS.map(|it| it.0.name()).join(", "))]
+    UnknownField(String),
+}
 
-    fn from_str(text: &str) -> Result<Self, String> {
+impl FromStr for ColumnChoice {
+    type Err = InvalidColumnChoice;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
         let parts = text.split_once('=').filter(|(_, column)| !column.trim().is_empty());
-        let (name, column) = parts.ok_or("expected FIELD=COLUMN, such as `client=pod`")?;
+        let (name, column) = parts.ok_or(InvalidColumnChoice::Syntax)?;
         let mut fields = FIELDS.iter();
         let Some((field, ..)) = fields.find(|it| is_among(&normalized(name), it.1)) else {
-            let known = FIELDS.map(|(field, ..)| field.name()).join(", ");
-            return Err(format!("`{name}` is not a field; the fields are {known}"));
+            return Err(InvalidColumnChoice::UnknownField(name.to_owned()));
         };
         Ok(Self { field: *field, column: column.trim().to_owned() })
     }
@@ -185,6 +209,12 @@ impl ColumnChoice {
 
     pub(crate) fn is_for(&self, name: &str) -> bool {
         self.position(&[name.to_owned()]).is_some()
+    }
+
+    /// Returns true for a choice that selects what a record says. In an envelope, it applies either
+    /// to the envelope or to the record inside it.
+    pub(crate) fn is_about_message(&self) -> bool {
+        matches!(self.field, Field::Message | Field::Action)
     }
 
     /// Returns true for the fields that may have several columns, in any format.
@@ -205,12 +235,14 @@ impl ColumnChoice {
     }
 
     /// Rejects two choices for one field.
-    pub(crate) fn check_distinct(choices: &[Self]) -> Result<(), String> {
+    pub(crate) fn check_distinct(choices: &[Self]) -> Result<(), Problem> {
         let is_repeated = |(index, choice): &(usize, &Self)| {
-            !choice.is_about_lock_name() && Self::of(&choices[..*index], choice.field).count() > 0
+            !choice.is_about_lock_name()
+                && choice.field != Field::Client
+                && Self::of(&choices[..*index], choice.field).count() > 0
         };
         match choices.iter().enumerate().find(is_repeated) {
-            Some((_, choice)) => Err(format!("`--column` sets `{}` twice", choice.field.name())),
+            Some((_, choice)) => Err(Problem::ChosenTwice(choice.field)),
             None => Ok(()),
         }
     }
@@ -231,6 +263,14 @@ pub(crate) struct Columns {
     pub(crate) unread: Vec<usize>,
     /// True if the user chose the columns of the lock's name.
     is_lock_chosen: bool,
+    /// True if the user chose the client's columns, or if one is called `client`.
+    pub(crate) is_client_stated: bool,
+    /// True if the client's columns count only where no collector names it.
+    pub(crate) is_client_vague: bool,
+    /// True if the rows are from a log, and need not be events.
+    pub(crate) is_log: bool,
+    /// True once the columns are known to be unambiguous.
+    pub(crate) is_accepted: Cell<bool>,
 }
 
 impl Columns {
@@ -256,38 +296,84 @@ impl Columns {
             }
         }
         let is_lock_chosen = is_chosen(Field::Lock);
-        let mut columns = Self { names, candidates, unread: Vec::new(), is_lock_chosen };
+        let mut columns = Self { names, candidates, is_lock_chosen, ..Self::default() };
         columns.drop_alternatives(is_chosen);
+        columns.is_client_stated = is_chosen(Field::Client)
+            || columns
+                .position(Field::Client)
+                .is_some_and(|at| is_among(&plain[at], "client clientid"));
+        columns.is_log = columns.position(Field::Message).is_some()
+            || columns.has_events() && plain.iter().any(|name| is_among(name, LEVEL_NAMES));
+        if columns.is_log && !columns.is_client_stated {
+            columns.gather_client(choices);
+        }
+        let used = columns.candidates.concat();
+        columns.unread = (0..columns.names.len()).filter(|at| !used.contains(at)).collect();
         columns
     }
 
-    /// Prefers a call and a return to one time, and an action to a message, unless the user chose.
+    /// Prefers a call and a return to one time and a message, unless the user chose.
     fn drop_alternatives(&mut self, is_chosen: impl Fn(Field) -> bool) {
-        for (preferred, other) in [
-            (&[Field::Called, Field::Returned][..], Field::Time),
-            (&[Field::Action], Field::Message),
-        ] {
-            if is_chosen(other) {
-                preferred.iter().for_each(|field| self.candidates[*field as usize].clear());
-            } else if preferred.iter().any(|field| self.position(*field).is_some()) {
-                self.candidates[other as usize].clear();
-            }
+        if is_chosen(Field::Message) {
+            self.candidates[Field::Action as usize].clear();
         }
-        if !self.has_events() {
-            self.candidates[Field::Message as usize].clear();
-        } else if self.position(Field::Action).or(self.position(Field::Message)).is_none() {
+        let [called, returned, action, message] =
+            [Field::Called, Field::Returned, Field::Action, Field::Message]
+                .map(|it| self.position(it).is_some());
+        // A log can have a field such as `started` for any reason.
+        let has_calls = if message { called && returned && action } else { called || returned };
+        let dropped = match has_calls && !is_chosen(Field::Time) {
+            true => [Field::Time, Field::Message],
+            false => [Field::Called, Field::Returned],
+        };
+        dropped.iter().for_each(|field| self.candidates[*field as usize].clear());
+        if self.has_events() && !action && !message {
             // `status` is then the only field that can name the event.
             self.candidates.swap(Field::Action as usize, Field::Outcome as usize);
         }
+        let is_named =
+            |at: &usize| ["message", "msg"].iter().any(|it| self.names[*at].ends_with(it));
+        self.candidates[Field::Message as usize]
+            .sort_by_key(|at| (!is_named(at), self.names[*at] != "log"));
+        self.candidates[Field::Message as usize].truncate(1);
         self.candidates[Field::Lease as usize].truncate(1);
         self.candidates[Field::Ignore as usize].clear();
-        let used = self.candidates.concat();
-        self.unread = (0..self.names.len()).filter(|at| !used.contains(at)).collect();
+    }
+
+    /// In a log, the host, the container and the process together name the client. A field such as
+    /// `node` may be about the server, and another thread may renew the lease, so these count only
+    /// if nothing else names the client.
+    fn gather_client(&mut self, choices: &[ColumnChoice]) {
+        let is_part = |at: &usize| {
+            let name = &self.names[*at];
+            meanings(name).contains(&Field::Client) && !choices.iter().any(|it| it.is_for(name))
+        };
+        let mut parts = Vec::from_iter((0..self.names.len()).filter(is_part));
+        let is = |at: &usize, kinds: &str| {
+            let name = normalized(&self.names[*at]);
+            kinds.split(' ').any(|kind| name.contains(kind))
+        };
+        let is_exact = |at: &usize| is(at, "pid process worker container") && !is(at, "thread");
+        let is_host = |at: &usize| is(at, "hostname machine pod logstream");
+        if parts.iter().any(is_host) {
+            parts.retain(|at| is_host(at) || is_exact(at));
+        } else if !parts.iter().all(|at| is(at, "thread")) {
+            parts.retain(|at| !is(at, "thread"));
+        }
+        self.is_client_vague = !parts.iter().any(|at| is_host(at) || is_exact(at));
+        self.candidates[Field::Client as usize] = parts;
     }
 
     /// Returns true if each row has one time, and not a call and a return.
     pub(crate) fn has_events(&self) -> bool {
-        self.position(Field::Time).is_some()
+        self.position(Field::Time).or(self.position(Field::Message)).is_some()
+    }
+
+    /// Returns true if the columns have all chosen fields, and all those of a call and its return.
+    pub(crate) fn has_whole_calls(&self, choices: &[ColumnChoice]) -> bool {
+        self.missing().is_empty()
+            && !self.has_events()
+            && choices.iter().all(|choice| choice.position(&self.names).is_some())
     }
 
     pub(crate) fn positions(&self, field: Field) -> &[usize] {
@@ -306,7 +392,9 @@ impl Columns {
         let required: &[Field] = match (self.has_events(), self.position(Field::Message)) {
             (false, _) => &REQUIRED,
             (true, None) => &[Field::Client, Field::Action],
-            (true, Some(_)) => &[Field::Client],
+            // The message may have the other field.
+            (true, Some(_)) if self.position(Field::Client).is_some() => &[],
+            (true, Some(_)) => &[Field::Time],
         };
         let missing = required.iter().filter(|field| self.position(**field).is_none());
         missing.map(|field| field.name()).collect()
@@ -322,37 +410,41 @@ impl Columns {
     }
 
     /// Returns the columns that are not used, or an error if two could be the same field.
-    pub(crate) fn unused(&self) -> Result<Vec<&str>, String> {
+    pub(crate) fn unused(&self) -> Result<Vec<&str>, Problem> {
         for ((field, ..), candidates) in FIELDS.iter().zip(&self.candidates) {
             // Logs often have several columns about an error, and the first will do.
             if let [one, other, ..] = candidates[..]
                 && *field != Field::Error
                 && !(*field == Field::Lock && self.is_lock_chosen)
+                && !(*field == Field::Client && (self.is_client_stated || self.is_log))
+                && !(*field == Field::Action && self.position(Field::Message).is_some())
             {
-                let (one, other, field) = (&self.names[one], &self.names[other], field.name());
-                return Err(format!(
-                    "`{field}` could be `{one}` or `{other}`; choose with `--column {field}={one}`"
-                ));
+                let [one, other] = [one, other].map(|at| self.names[at].clone());
+                return Err(Problem::AmbiguousColumn { field: *field, one, other });
             }
         }
         let used = self.candidates.concat();
         let unused = self.unread.iter().map(|at| &*self.names[*at]).filter(|name| !name.is_empty());
         let is_used = |name: &str| used.iter().any(|at| normalized(&self.names[*at]) == name);
-        let checked = unused.map(|name| match is_used(&normalized(name)) {
-            true => Err(format!("`{name}` appears twice; rename or remove one")),
+        // Collectors add their own `timestamp` or `host` to a record.
+        let checked = unused.map(|name| match !self.is_log && is_used(&normalized(name)) {
+            true => Err(Problem::DuplicateColumn(name.to_owned())),
             false => Ok(name),
         });
         checked.collect()
     }
 
     /// Returns the unit in the names of the time columns, as in `start_ms`.
-    pub(crate) fn time_unit(&self) -> Result<Option<TimeUnit>, String> {
+    pub(crate) fn time_unit(&self) -> Result<Option<TimeUnit>, Problem> {
         let first = if self.has_events() { Field::Time } else { Field::Called };
         let [called, returned] = [first, Field::Returned].map(|field| self.name(field));
         match [called, returned].map(|name| words(name).iter().find_map(|word| unit(word))) {
-            [Some(one), Some(other)] if one != other => Err(format!(
-                "`{called}` is in {one}, but `{returned}` is in {other}; convert both to one unit"
-            )),
+            [Some(one), Some(other)] if one != other => Err(Problem::MixedUnits {
+                called: called.to_owned(),
+                one,
+                returned: returned.to_owned(),
+                other,
+            }),
             [one, other] => Ok(one.or(other)),
         }
     }

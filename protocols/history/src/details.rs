@@ -5,7 +5,9 @@
 
 use crate::labels::Label;
 use crate::lease::Lease;
-use locklab_core::spec::linearizable::{LockAction, OperationOutcome, SourceOperation};
+use crate::messages::Library;
+use crate::source::SourceOperation;
+use locklab_core::spec::linearizable::{LockAction, OperationOutcome};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) enum Kind {
@@ -33,6 +35,10 @@ pub(crate) struct Detail {
     pub(crate) kind: Kind,
     /// True if the row has one time, and not a call and a return.
     pub(crate) is_event: bool,
+    /// True if the row is from a log, whose level may hide other events.
+    pub(crate) is_logged: bool,
+    /// The library whose message it is.
+    pub(crate) library: Option<Library>,
     /// True for a failure whose error is not about who holds the lock.
     pub(crate) has_unrelated_error: bool,
     pub(crate) lease: Option<Lease>,
@@ -57,7 +63,7 @@ pub(crate) fn returned(operation: &SourceOperation) -> i128 {
 pub(crate) fn for_each_holder(operations: &[SourceOperation], visit: impl FnMut(&[usize])) {
     let holder = |index: &usize| (operations[*index].lock, operations[*index].process);
     let mut order = Vec::from_iter(0..operations.len());
-    order.sort_by_key(|index| (holder(index), operations[*index].call.time));
+    order.sort_by_cached_key(|index| (holder(index), operations[*index].call.time));
     order.chunk_by(|one, other| holder(one) == holder(other)).for_each(visit);
 }
 

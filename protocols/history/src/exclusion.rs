@@ -1,13 +1,13 @@
 //! Mutual exclusion in a log with leases or skewed clocks.
 //!
-//! An overlap is certain if the log shows both clients acting as holders, under every skew within
-//! the bound. It is possible if the log does not rule it out. Only the first is a violation, and
+//! An overlap is certain if the log shows both clients acting as holders, for longer than the
+//! allowance. It is possible if the log does not rule it out. Only the first is a violation, and
 //! the guarantee holds only without either.
 
 use crate::holds::{Hold, Holds, Sign};
 use crate::overlap::{Span, overlaps};
 use crate::recorded::RecordedHistory;
-use locklab_core::contract::Sharing;
+use locklab_contract::contract::Sharing;
 use locklab_core::spec::Verdict;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +17,7 @@ impl RecordedHistory {
         let operations = self.rows();
         let numbered = || holds.all.iter().enumerate();
         let certain = numbered().filter_map(|(id, hold)| hold.certain(id, operations));
-        let certain = overlaps(certain.collect(), sharing, self.skew());
+        let certain = overlaps(certain.collect(), sharing, self.allowance);
         let spans: Vec<Span> = numbered().map(|(id, hold)| hold.possible(id, operations)).collect();
         let is_contended = is_contended(&spans);
         let mut possible = overlaps(spans, sharing, -self.skew());
@@ -39,6 +39,23 @@ impl RecordedHistory {
             (.., Some(index)) => Verdict::Unknown { reason: self.doubled(&holds.all[index]) },
             _ => return is_contended.then_some(Verdict::Held),
         })
+    }
+
+    /// Finds a handover within one second, in a file that does not show the order of its events.
+    pub(crate) fn hidden_order(&self, holds: &Holds, sharing: Sharing) -> Option<Verdict> {
+        let spans = holds.all.iter().enumerate().map(|(id, it)| it.possible(id, self.rows()));
+        let touch = |[one, other]: &[Span; 2]| one.end == other.start || other.end == one.start;
+        let pair = overlaps(spans.collect(), sharing, -1).into_iter().find(touch)?;
+        let [one, other] = pair.map(|span| holds.all[span.id].first);
+        let reason = format!(
+            "{} and {} both held {} during the second of {}, and whole seconds do not show in \
+             which order; log fractions of a second",
+            self.client_of(one.row),
+            self.client_of(other.row),
+            self.lock_of(other.row),
+            self.at(other),
+        );
+        Some(Verdict::Unknown { reason })
     }
 
     fn at(&self, sign: Sign) -> String {
@@ -89,7 +106,7 @@ impl RecordedHistory {
             }
             None => format!(
                 "{other} was granted it at {} and {one} acted as its holder until {last}, so the \
-                 skew between their clocks decides",
+                 skew between their clocks decides, or a delay in logging",
                 self.at(later.first)
             ),
         };

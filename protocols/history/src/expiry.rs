@@ -7,10 +7,9 @@
 
 use crate::details::{Detail, Kind, for_each_holder, is_grant, returned, succeeded};
 use crate::overlap::Span;
-use locklab_core::id::{LockId, Token};
-use locklab_core::spec::linearizable::{
-    LockAction, OperationOutcome, SourceEvent, SourceOperation,
-};
+use crate::source::{SourceEvent, SourceOperation};
+use locklab_contract::id::{LockId, Token};
+use locklab_core::spec::linearizable::{LockAction, OperationOutcome};
 
 /// The changes that leases make to the checker's history.
 #[derive(Debug, Default)]
@@ -38,6 +37,8 @@ pub(crate) struct Terms {
     pub(crate) default: Option<i128>,
     /// One second, on the scale of the file's times.
     pub(crate) second: Option<i128>,
+    /// False if the model is known not to let a holder acquire again.
+    pub(crate) nests: bool,
 }
 
 /// A hold as the servers see it.
@@ -169,7 +170,9 @@ impl Scan<'_> {
             expiry: None,
         };
         let held = self.held.get_or_insert(first);
-        held.depth += 1;
+        // Without nesting, a second event of a grant shows a restart or a repeated line.
+        let nests = self.terms.nests || !self.details[index].is_event;
+        held.depth = if nests { held.depth + 1 } else { 1 };
         held.token = token(&self.operations[index]);
         self.last_release = None;
         self.confirm(index);

@@ -2,9 +2,9 @@
 
 use crate::recorded::{NANOS_PER_RANK, RecordedHistory, rank_of};
 use crate::time::Clock;
-use locklab_core::contract::Mode;
+use locklab_contract::contract::Mode;
+use locklab_contract::time::Time;
 use locklab_core::spec::linearizable::{History, LockAction, LockOperation, OperationOutcome};
-use locklab_core::time::Time;
 use serde_json::Value;
 
 impl RecordedHistory {

@@ -8,7 +8,8 @@
 
 use crate::columns::normalized;
 use crate::details::Detail;
-use locklab_core::spec::linearizable::{LockAction, OperationOutcome, SourceOperation};
+use crate::source::SourceOperation;
+use locklab_core::spec::linearizable::{LockAction, OperationOutcome};
 
 /// What the errors of lock libraries contain if the caller does not hold the lock.
 const NOT_THE_HOLDER: &str = "notheld nothold nolongerheld notown notlockown nottheown nolongerown \

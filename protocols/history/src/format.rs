@@ -1,14 +1,14 @@
 //! History formats, and their detection by content.
 
 use crate::columns::normalized;
-use crate::reading::{Layout, Reading};
-use crate::{jepsen, json, lines, table};
-use locklab_core::spec::linearizable::{JsonRecords, SourceError, SourceHistory};
+use crate::json_records::json_records;
+use crate::reading::{ReadOptions, Reading};
+use crate::source::{SourceError, SourceHistory};
+use crate::{jepsen, json, log, table};
 use std::fmt;
 
 /// The format of a history file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Format {
     /// One JSON object per operation, on separate lines or in an array.
     Json,
@@ -18,7 +18,7 @@ pub enum Format {
     Edn,
     /// Porcupine's operations as JSON.
     Porcupine,
-    /// Lines of text, with a client, a timestamp and a message or with `key=value` pairs.
+    /// Lines that have a collector's prefix, `key=value` pairs, or a timestamp and a message.
     Log,
 }
 
@@ -44,7 +44,7 @@ enum Syntax {
 
 impl Syntax {
     fn of(text: &str) -> Self {
-        let is_opening = |sign: char| sign.is_whitespace() || matches!(sign, '[' | '(');
+        let is_opening = |sign: char| sign.is_whitespace() || matches!(sign, '[' | '(' | '\0');
         let code = text.lines().map(|line| line.trim_start_matches(is_opening));
         let mut code = code.filter(|line| !line.is_empty() && !line.starts_with(';'));
         let Some(first) = code.next() else { return Self::Json };
@@ -63,24 +63,26 @@ impl Syntax {
 
 impl Format {
     /// Recognises the format of a text. What is nothing else is taken for a table.
-    pub(crate) fn detect(text: &str, layout: &Layout) -> Self {
+    pub(crate) fn detect(text: &str, options: &ReadOptions) -> Self {
         match Syntax::of(text) {
             Syntax::Json => Self::of_json(text),
             Syntax::Edn => Self::Edn,
             Syntax::Lines if jepsen::is_text(text) => Self::Edn,
-            Syntax::Lines if table::has_header(text, &layout.columns) => Self::Csv,
-            Syntax::Lines if lines::has_events(text, &layout.events) => Self::Log,
+            Syntax::Lines if table::has_header(text, &options.columns) => Self::Csv,
+            Syntax::Lines if log::has_events(text, &options.events) => Self::Log,
             Syntax::Lines => Self::Csv,
         }
     }
 
     fn of_json(text: &str) -> Self {
-        let Some(Ok((_, fields))) = JsonRecords::new(text).next() else { return Self::Json };
+        let Some(Ok((_, fields))) = json_records(text).next() else { return Self::Json };
         let names = || fields.iter().map(|(name, _)| name.as_str());
         let has = |wanted: &str| names().any(|name| normalized(name) == wanted);
         match () {
             () if jepsen::has_event_keys(names()) => Self::Edn,
-            () if has("input") && !has("action") => Self::Porcupine,
+            () if has("input") && !["action", "event", "msg", "message"].into_iter().any(has) => {
+                Self::Porcupine
+            }
             () => Self::Json,
         }
     }
@@ -96,10 +98,9 @@ impl Format {
         reading: &mut Reading<'_>,
     ) -> Result<SourceHistory, SourceError> {
         match self {
-            Self::Json => json::parse(text, reading),
+            Self::Json | Self::Log => log::parse(text, reading),
             Self::Csv => table::parse(text, reading),
             Self::Porcupine => json::parse_porcupine(text, reading),
-            Self::Log => lines::parse(text, reading),
             Self::Edn => match Syntax::of(text) {
                 Syntax::Json => jepsen::parse_json(text, reading),
                 Syntax::Lines if jepsen::is_text(text) => jepsen::parse_text(text, reading),

@@ -5,8 +5,9 @@
 
 use crate::details::{Detail, Kind, for_each_holder, is_grant, returned, succeeded};
 use crate::overlap::Span;
-use locklab_core::id::Owner;
-use locklab_core::spec::linearizable::{LockAction, OperationOutcome, SourceOperation};
+use crate::source::SourceOperation;
+use locklab_contract::id::Owner;
+use locklab_core::spec::linearizable::{LockAction, OperationOutcome};
 use std::collections::BTreeMap;
 
 /// A time, with the index of the row that shows it.

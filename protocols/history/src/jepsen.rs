@@ -7,9 +7,10 @@ mod log;
 mod tokens;
 
 use crate::columns::normalized;
+use crate::json_records::{JsonFields, json_records};
 use crate::reading::Reading;
+use crate::source::{SourceError, SourceHistory};
 use crate::table;
-use locklab_core::spec::linearizable::{JsonFields, JsonRecords, SourceError, SourceHistory};
 use serde_json::Value;
 
 /// Returns true if these are the keys or columns of Jepsen's events.
@@ -35,7 +36,7 @@ pub(crate) fn parse_json(
     text: &str,
     reading: &mut Reading<'_>,
 ) -> Result<SourceHistory, SourceError> {
-    parse_edn(&records_as_edn(JsonRecords::new(text))?, reading)
+    parse_edn(&records_as_edn(json_records(text))?, reading)
 }
 
 pub(crate) fn parse_text(

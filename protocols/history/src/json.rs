@@ -1,29 +1,144 @@
 //! JSON objects, one per operation, as programs and log viewers export them.
 
-use crate::columns::{ColumnChoice, Columns};
+use crate::columns::Columns;
+use crate::json_records::{JsonFields, json_records};
+use crate::porcupine;
 use crate::reading::Reading;
-use crate::rows::Rows;
-use locklab_core::spec::linearizable::{self, JsonFields, JsonRecords, SourceError, SourceHistory};
+use crate::source::{SourceError, SourceHistory};
+use serde::Deserialize;
+use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
+use serde::de::{self, MapAccess, SeqAccess, Visitor};
 use serde_json::{Deserializer, Value};
-use std::collections::BTreeMap;
+use std::borrow::Cow;
+use std::fmt;
 
-pub(crate) fn parse(text: &str, reading: &mut Reading<'_>) -> Result<SourceHistory, SourceError> {
-    let mut rows = Rows::default();
-    // Optional fields give the objects of a file a few different layouts.
-    let mut is_flat: BTreeMap<Vec<String>, bool> = BTreeMap::new();
-    for record in JsonRecords::new(text) {
-        let (line, mut fields) = record?;
-        if fields.iter().any(|(_, value)| value.is_object()) {
-            let names = fields.iter().map(|(name, _)| name.clone()).collect();
-            let choices = &reading.layout.columns;
-            if !*is_flat.entry(names).or_insert_with_key(|names| suffices(names, choices)) {
-                fields = flattened(fields);
+/// The names and the values of a record's fields, as text.
+pub(crate) struct Fields<'a>(pub(crate) Vec<(Cow<'a, str>, Cow<'a, str>)>);
+
+impl Fields<'_> {
+    pub(crate) fn has_objects(&self) -> bool {
+        self.0.iter().any(|(_, value)| value.starts_with('{'))
+    }
+
+    /// Replaces each object with its fields, named by their paths. `is_text` is true for a field
+    /// that is left as it is.
+    pub(crate) fn flattened(self, is_text: impl Fn(usize) -> bool) -> Self {
+        let mut flat = Vec::new();
+        for (at, (name, value)) in self.0.into_iter().enumerate() {
+            match (!is_text(at)).then(|| nested_fields(&name, &value)).flatten() {
+                Some(fields) => {
+                    flat.extend(fields.into_iter().map(|it| (it.0.into(), it.1.into())))
+                }
+                None => flat.push((name, value)),
             }
         }
-        let record = fields.into_iter().map(|(name, value)| (name, text_of(value))).collect();
-        rows.push_record(line, record, reading).map_err(|message| SourceError { line, message })?;
+        Self(flat)
     }
-    rows.finish(reading)
+}
+
+/// Parses a text that has nothing but an object.
+pub(crate) fn object(text: &str) -> Option<Fields<'_>> {
+    serde_json::from_str(text).ok()
+}
+
+/// Returns the records in an object. A stream from Loki's API has several, as `[time, line]`.
+pub(crate) fn entries(mut fields: Fields<'_>) -> Vec<Fields<'_>> {
+    let at = fields.0.iter().position(|(name, value)| name == "values" && value.starts_with("[["));
+    let lines = at.and_then(|at| serde_json::from_str::<Vec<Vec<Value>>>(&fields.0[at].1).ok());
+    let Some((at, lines)) = at.zip(lines) else { return vec![fields] };
+    fields.0.remove(at);
+    let entry = |line: Vec<Value>| {
+        let own = ["time", "message"].into_iter().zip(line);
+        let own = own.map(|(name, value)| (name.into(), text_of(value).into()));
+        Fields(own.chain(fields.0.iter().cloned()).collect())
+    };
+    lines.into_iter().map(entry).collect()
+}
+
+impl<'de> Deserialize<'de> for Fields<'de> {
+    fn deserialize<D: de::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        from.deserialize_map(Fields(Vec::with_capacity(8)))
+    }
+}
+
+impl<'de> Visitor<'de> for Fields<'de> {
+    type Value = Self;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object for each operation")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(mut self, mut map: A) -> Result<Self, A::Error> {
+        while let Some((Text(name), Text(mut value))) = map.next_entry()? {
+            // journald writes a message that has control characters as its bytes.
+            if name == "MESSAGE"
+                && let Ok(bytes) = serde_json::from_str::<Vec<u8>>(&value)
+            {
+                value = String::from_utf8_lossy(&bytes).into_owned().into();
+            }
+            self.0.push((name, value));
+        }
+        Ok(self)
+    }
+}
+
+/// Any value as text. Most are strings that need no copy.
+struct Text<'a>(Cow<'a, str>);
+
+impl<'de> Deserialize<'de> for Text<'de> {
+    fn deserialize<D: de::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        from.deserialize_any(Text("".into()))
+    }
+}
+
+impl Text<'_> {
+    fn of(value: impl Into<Value>) -> Self {
+        Self(text_of(value.into()).into())
+    }
+}
+
+impl<'de> Visitor<'de> for Text<'de> {
+    type Value = Self;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a value")
+    }
+
+    fn visit_borrowed_str<E>(self, text: &'de str) -> Result<Self, E> {
+        Ok(Self(text.into()))
+    }
+
+    fn visit_str<E>(self, text: &str) -> Result<Self, E> {
+        Ok(Self::of(text))
+    }
+
+    fn visit_bool<E>(self, value: bool) -> Result<Self, E> {
+        Ok(Self::of(value))
+    }
+
+    fn visit_i64<E>(self, number: i64) -> Result<Self, E> {
+        Ok(Self::of(number))
+    }
+
+    fn visit_u64<E>(self, number: u64) -> Result<Self, E> {
+        Ok(Self::of(number))
+    }
+
+    fn visit_f64<E>(self, number: f64) -> Result<Self, E> {
+        Ok(Self::of(number))
+    }
+
+    fn visit_unit<E>(self) -> Result<Self, E> {
+        Ok(self)
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, items: A) -> Result<Self, A::Error> {
+        Value::deserialize(SeqAccessDeserializer::new(items)).map(Self::of)
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, fields: A) -> Result<Self, A::Error> {
+        Value::deserialize(MapAccessDeserializer::new(fields)).map(Self::of)
+    }
 }
 
 /// Reads Porcupine's operations, with the fields that its reader ignores.
@@ -31,12 +146,12 @@ pub(crate) fn parse_porcupine(
     text: &str,
     reading: &mut Reading<'_>,
 ) -> Result<SourceHistory, SourceError> {
-    let source = linearizable::parse_porcupine(text, &mut |time| reading.times.parse(time))?;
+    let source = porcupine::parse_porcupine(text, &mut |time| reading.times.parse(time))?;
     let is_ignored = |name: &str| {
         let mut ignored = source.ignored_fields.iter();
         ignored.any(|it| name.get(..it.len()).is_some_and(|start| start.eq_ignore_ascii_case(it)))
     };
-    let mut records = JsonRecords::new(text).take_while(|_| !source.ignored_fields.is_empty());
+    let mut records = json_records(text).take_while(|_| !source.ignored_fields.is_empty());
     for operation in &source.operations {
         let fields = records.next().transpose()?.map(|it| flattened(it.1)).unwrap_or_default();
         let fields = fields.into_iter().filter(|(name, _)| is_ignored(name));
@@ -51,14 +166,6 @@ pub(crate) fn nested_fields(name: &str, cell: &str) -> Option<Vec<(String, Strin
     let object = cell.starts_with('{').then(|| serde_json::from_str(cell).ok())??;
     let fields = flattened(vec![(name.to_owned(), object)]).into_iter();
     Some(fields.map(|(name, value)| (name, text_of(value))).collect())
-}
-
-/// Returns true if these keys have all chosen fields, and all those of a call and its return.
-fn suffices(names: &[String], choices: &[ColumnChoice]) -> bool {
-    let columns = Columns::new(names.to_vec(), choices);
-    columns.missing().is_empty()
-        && !columns.has_events()
-        && choices.iter().all(|choice| choice.position(names).is_some())
 }
 
 /// MongoDB writes dates and large numbers as `{"$date": ...}` and `{"$numberLong": ...}`.
@@ -92,12 +199,13 @@ pub(crate) fn unwrapped(text: &str) -> Option<(String, String)> {
     if !text.trim_start().starts_with('{') {
         return None;
     }
-    let mut records = JsonRecords::new(text);
+    let mut records = json_records(text);
     let (_, fields) = records.next()?.ok().filter(|_| records.next().is_none())?;
     let names: Vec<String> = fields.iter().map(|(name, _)| name.clone()).collect();
+    let is_record = Columns::new(names, &[]).has_whole_calls(&[]);
     let is_list = |value: &Value| value.get(0).is_some_and(Value::is_object);
     let mut lists = flattened(fields).into_iter().filter(|(_, value)| is_list(value));
-    let (path, list) = lists.next().filter(|_| lists.next().is_none() && !suffices(&names, &[]))?;
+    let (path, list) = lists.next().filter(|_| lists.next().is_none() && !is_record)?;
     let (start, length) = text.match_indices('[').find_map(|(start, _)| {
         let mut values = Deserializer::from_str(&text[start..]).into_iter::<Value>();
         (values.next()?.ok()? == list).then(|| (start, values.byte_offset()))

@@ -5,8 +5,9 @@
 
 use crate::columns::{ColumnChoice, Field, is_among, unit, words};
 use crate::details::{Detail, for_each_holder, is_grant};
-use locklab_core::id::LockId;
-use locklab_core::spec::linearizable::{LockAction, SourceHistory, SourceOperation};
+use crate::source::{SourceHistory, SourceOperation};
+use locklab_contract::id::LockId;
+use locklab_core::spec::linearizable::LockAction;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The last words of fields that describe the client, the log line or the call.
@@ -53,7 +54,8 @@ impl Labels {
     /// Returns the label for a value of an unused field, if that could name the lock.
     pub(crate) fn label(
         &mut self,
-        (name, value): (&str, &str),
+        name: &str,
+        value: &str,
         has_lock: bool,
         choices: &[ColumnChoice],
     ) -> Option<Label> {

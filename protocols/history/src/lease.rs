@@ -2,9 +2,9 @@
 
 use crate::columns::{is_among, unit, words};
 use crate::details::Detail;
+use crate::source::SourceOperation;
 use crate::time::{Clock, TimeReader, parse_number};
-use locklab_core::spec::linearizable::SourceOperation;
-use locklab_core::text::parse_duration;
+use locklab_contract::text::parse_duration;
 use std::time::Duration;
 
 #[derive(Clone, Copy, Debug)]
@@ -33,7 +33,9 @@ impl Lease {
                 _ if is_time && times.is_numeric() && Clock::is_any_date(number) => {
                     Self::Until(number)
                 }
-                _ if Clock::is_any_date(number) && is_time => Self::Unknown,
+                _ if is_time && Clock::is_any_date(number) => {
+                    times.compatible(cell).ok().flatten().map_or(Self::Unknown, Self::Until)
+                }
                 Some(unit) => Self::Nanos(unit.to_nanos(number)),
                 None if is_time && times.is_numeric() => Self::Until(number),
                 None => Self::Number(number),

@@ -9,7 +9,7 @@
 //! let csv = "client,lock,action,called,returned,outcome
 //!            pod-a,billing,acquire,1,2,ok
 //!            pod-b,billing,acquire,3,4,ok";
-//! let history = RecordedHistory::read(csv, ReadOptions::default())?;
+//! let history = RecordedHistory::read(csv, &ReadOptions::default())?;
 //! assert!(history.check(None, Budget::default()).is_broken());
 //! # Ok::<(), locklab_history::SourceError>(())
 //! ```
@@ -17,6 +17,8 @@
 mod check;
 mod columns;
 mod details;
+mod doubts;
+mod edn;
 mod exclusion;
 mod expiry;
 mod export;
@@ -25,33 +27,33 @@ mod format;
 mod holds;
 mod jepsen;
 mod json;
+mod json_records;
 mod labels;
 mod lease;
-mod lines;
+mod log;
 mod messages;
 mod model;
 mod overlap;
+mod porcupine;
+mod problem;
 mod reading;
 mod recorded;
 mod row;
 mod rows;
 mod skew;
+mod source;
 mod table;
 mod time;
 mod translate;
 mod words;
 
 pub use check::HistoryReport;
-#[doc(hidden)]
-pub use columns::ColumnChoice;
+pub use columns::{ColumnChoice, InvalidColumnChoice};
+pub use edn::{EdnError, EdnProblem, read_edn};
 pub use format::Format;
-pub use locklab_core::spec::linearizable::SourceError;
-#[doc(hidden)]
-pub use messages::EventPattern;
+pub use messages::{EventPattern, InvalidEventPattern};
 pub use model::LockModel;
-#[doc(hidden)]
-pub use reading::Layout;
-pub use recorded::{ReadOptions, RecordedHistory};
-#[doc(hidden)]
-pub use time::DateOrder;
-pub use time::TimeUnit;
+pub use reading::ReadOptions;
+pub use recorded::RecordedHistory;
+pub use source::SourceError;
+pub use time::{DateOrder, InvalidUtcOffset, TimeUnit, UtcOffset};

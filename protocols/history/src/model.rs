@@ -1,6 +1,6 @@
 //! The sequential lock against which a history is checked.
 
-use locklab_core::contract::{Mode, Sharing};
+use locklab_contract::contract::{Mode, Sharing};
 use locklab_core::spec::linearizable::{History, LockSemantics, MutexSemantics, OperationOutcome};
 use std::fmt;
 

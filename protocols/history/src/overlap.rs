@@ -1,8 +1,8 @@
 //! Finds the holds that overlap, in one sweep.
 
-use locklab_core::contract::{Mode, Sharing};
-use locklab_core::id::{LockId, Owner};
-use locklab_core::spec::linearizable::SourceOperation;
+use crate::source::SourceOperation;
+use locklab_contract::contract::{Mode, Sharing};
+use locklab_contract::id::{LockId, Owner};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A time during which a process holds a lock, by that process's clock.

@@ -5,19 +5,24 @@ use crate::details::Detail;
 use crate::format::Format;
 use crate::labels::Labels;
 use crate::messages::EventPattern;
-use crate::time::{DateOrder, TimeReader, TimeUnit};
-use locklab_core::spec::linearizable::{SourceError, SourceEvent, SourceHistory};
+use crate::rows::unread::Unread;
+use crate::source::{SourceError, SourceEvent, SourceHistory};
+use crate::time::{DateOrder, TimeReader, TimeUnit, UtcOffset};
 use std::time::Duration;
 
-/// What the user knows about a file, besides the [`ReadOptions`](crate::ReadOptions).
-#[doc(hidden)]
+/// What the user knows about a file. Anything that is left out is detected.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct Layout {
+pub struct ReadOptions {
+    /// The format of the file.
+    pub format: Option<Format>,
+    /// The unit of numeric times.
+    pub time_unit: Option<TimeUnit>,
     /// The columns that hold these fields.
     pub columns: Vec<ColumnChoice>,
     /// The order of the numbers in a date such as `01/05/2026`.
     pub date_order: Option<DateOrder>,
+    /// The offset of the timestamps that state no time zone.
+    pub utc_offset: Option<UtcOffset>,
     /// The user's descriptions of events.
     pub events: Vec<EventPattern>,
     /// The lease of the grants for which the file states none.
@@ -28,13 +33,15 @@ pub struct Layout {
 
 /// One pass over a file.
 pub(crate) struct Reading<'a> {
-    pub(crate) layout: &'a Layout,
+    pub(crate) options: &'a ReadOptions,
     pub(crate) times: TimeReader,
     /// One for each operation.
     pub(crate) details: Vec<Detail>,
     pub(crate) labels: Labels,
     /// The number of rows that are not operations.
     pub(crate) skipped_rows: usize,
+    /// Those of them that look like events.
+    pub(crate) unread: Vec<Unread>,
 }
 
 impl Reading<'_> {
@@ -44,9 +51,9 @@ impl Reading<'_> {
         fields: &[(String, String)],
         has_lock: bool,
     ) -> &mut Detail {
-        let choices = &self.layout.columns;
+        let choices = &self.options.columns;
         let label =
-            |(name, value): &(String, String)| self.labels.label((name, value), has_lock, choices);
+            |(name, value): &(String, String)| self.labels.label(name, value, has_lock, choices);
         let labels = fields.iter().filter_map(label).collect();
         let index = self.details.len();
         self.details.push(Detail { labels, ..Detail::default() });
@@ -63,9 +70,9 @@ impl Reading<'_> {
             let not_found = || SourceError { line: 1, message: choice.not_found(&names) };
             choice.position(&names).ok_or_else(not_found)
         };
-        ColumnChoice::of(&self.layout.columns, Field::Ignore)
+        ColumnChoice::of(&self.options.columns, Field::Ignore)
             .try_for_each(|it| position(it).map(drop))?;
-        for choice in ColumnChoice::of(&self.layout.columns, Field::Lock) {
+        for choice in ColumnChoice::of(&self.options.columns, Field::Lock) {
             let name = &names[position(choice)?];
             self.labels.split(name, &mut source, &self.details);
             source.ignored_fields.remove(name.strip_prefix("value.").unwrap_or(name));
@@ -84,34 +91,36 @@ impl<'a> Parsed<'a> {
     pub(crate) fn new(
         text: &str,
         format: Format,
-        unit: Option<TimeUnit>,
-        layout: &'a Layout,
+        options: &'a ReadOptions,
     ) -> Result<Self, SourceError> {
         let invalid = |message| SourceError { line: 1, message };
-        ColumnChoice::check_distinct(&layout.columns).map_err(invalid)?;
-        if !format.has_columns() && !layout.columns.iter().all(ColumnChoice::is_about_lock_name) {
+        ColumnChoice::check_distinct(&options.columns).map_err(|it| it.at(1))?;
+        if !format.has_columns() && !options.columns.iter().all(ColumnChoice::is_about_lock_name) {
             let problem = "except for `lock` and `ignore`, `--column` does not apply";
             return Err(invalid(format!("{problem} to a {format} history")));
         }
-        if !format.has_columns() && !layout.events.is_empty() {
+        if !format.has_columns() && !options.events.is_empty() {
             return Err(invalid(format!("`--event` does not apply to a {format} history")));
         }
-        let pass = |times| {
-            let labels = Labels::default();
+        let pass = |order, digits_are_dates| {
+            let times = TimeReader::new(options, order, digits_are_dates);
+            let (labels, unread) = (Labels::default(), Vec::new());
             let mut reading =
-                Reading { layout, times, details: Vec::new(), labels, skipped_rows: 0 };
+                Reading { options, times, details: Vec::new(), labels, skipped_rows: 0, unread };
             (format.parse(text, &mut reading).and_then(with_ordered_calls), reading)
         };
-        let order = layout.date_order.unwrap_or_default();
-        let (mut source, mut reading) = pass(TimeReader::new(order, false));
-        if reading.times.numbers_are_dates() && unit.or(reading.times.named_unit).is_none() {
-            (source, reading) = pass(TimeReader::new(order, true));
+        let order = options.date_order.unwrap_or_default();
+        let (mut source, mut reading) = pass(order, false);
+        if reading.times.numbers_are_dates()
+            && options.time_unit.or(reading.times.named_unit).is_none()
+        {
+            (source, reading) = pass(order, true);
         }
         let example = reading.times.first_unordered.clone();
-        match (example, layout.date_order) {
+        match (example, options.date_order) {
             (Some(example), None) => {
                 let others = DateOrder::ALL.into_iter().filter(|other| *other != order);
-                let others = others.map(|order| (order, pass(TimeReader::new(order, false))));
+                let others = others.map(|order| (order, pass(order, false)));
                 Self::settle(&example, [(order, (source, reading))].into_iter().chain(others))
             }
             (None, Some(_)) => {

@@ -5,31 +5,24 @@ use crate::details::{self, Detail, Kind};
 use crate::expiry::{Expiries, Terms};
 use crate::format::Format;
 use crate::labels::Labels;
-use crate::reading::{Layout, Parsed, Reading, events};
-use crate::time::{Clock, TimeUnit};
+use crate::reading::{Parsed, ReadOptions, Reading, events};
+use crate::rows::unread::Unread;
+use crate::skew;
+use crate::source::{SourceError, SourceHistory, SourceOperation};
+use crate::time::{Clock, Extremes, TimeUnit};
 use crate::{failures, json, lease};
-use locklab_core::id::{ClientId, LockId};
-use locklab_core::spec::linearizable::{
-    History, LockAction, OperationOutcome, SourceError, SourceHistory, SourceOperation,
-};
-use locklab_core::time::Time;
+use locklab_contract::id::{ClientId, LockId};
+use locklab_contract::time::Time;
+use locklab_core::spec::linearizable::{History, LockAction, OperationOutcome};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+use unicode_normalization::UnicodeNormalization;
 
 /// The checkers run on ranks: the nth distinct timestamp becomes n milliseconds. Only the order
 /// affects a verdict, and messages print milliseconds, so each time in a message identifies one
 /// timestamp of the file exactly.
 pub(crate) const NANOS_PER_RANK: u64 = 1_000_000;
-
-/// Overrides for what [`RecordedHistory::read`] otherwise detects.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct ReadOptions {
-    /// The format of the file.
-    pub format: Option<Format>,
-    /// The unit of numeric times.
-    pub time_unit: Option<TimeUnit>,
-}
 
 /// A history that was read from a file.
 #[derive(Debug)]
@@ -40,8 +33,16 @@ pub struct RecordedHistory {
     pub(crate) details: Vec<Detail>,
     pub(crate) labels: Labels,
     pub(crate) terms: Terms,
-    /// The bound on the skew, on the scale of the times.
+    /// The lines that look like events, but could not be read.
+    pub(crate) unread: Vec<Unread>,
+    /// The user's bound on the skew, on the scale of the times.
     pub(crate) skew: Option<i128>,
+    /// The longest overlap that the clocks and the order of logging can explain.
+    pub(crate) allowance: i128,
+    /// True if equal times of two clients can be up to a second apart, in either order.
+    pub(crate) hides_order: bool,
+    /// The time at which March starts, if the dates have no year and a 29 February may precede it.
+    pub(crate) start_of_march: Option<i128>,
     pub(crate) expiries: Expiries,
     pub(crate) format: Format,
     pub(crate) clock: Clock,
@@ -59,26 +60,24 @@ impl RecordedHistory {
     /// # Errors
     ///
     /// If the text is malformed or ambiguous.
-    pub fn read(text: &str, options: ReadOptions) -> Result<Self, SourceError> {
-        Self::read_with(text, options, &Layout::default())
-    }
-
-    /// Reads a history whose columns or dates need an explanation.
-    #[doc(hidden)]
-    pub fn read_with(
-        text: &str,
-        options: ReadOptions,
-        layout: &Layout,
-    ) -> Result<Self, SourceError> {
+    pub fn read(text: &str, options: &ReadOptions) -> Result<Self, SourceError> {
         let text = with_plain_lines(text);
         let list = json::unwrapped(&text);
         let text = list.as_ref().map_or(&*text, |(_, list)| list);
-        let format = options.format.unwrap_or_else(|| Format::detect(text, layout));
-        let Parsed { mut source, reading } = Parsed::new(text, format, options.time_unit, layout)?;
+        let format = options.format.unwrap_or_else(|| Format::detect(text, options));
+        let Parsed { mut source, reading } = Parsed::new(text, format, options)?;
         source.notes.extend(list.map(|(key, _)| format!("read only the list in `{key}`")));
-        let Reading { times: reader, mut details, labels, .. } = reading;
-        let clock = Clock::detect(&reader, span(&source.operations), options.time_unit);
+        let Reading { times: reader, mut details, labels, mut unread, .. } = reading;
+        let mut clock = Clock::detect(&reader, span(&source.operations), options.time_unit);
         check_times(&source, clock, options.time_unit)?;
+        let start_of_march = clock.lacks_year().then(|| {
+            let events = source
+                .operations
+                .iter_mut()
+                .flat_map(|it| [&mut it.call].into_iter().chain(&mut it.end));
+            let unread = unread.iter_mut().flat_map(|it| &mut it.time);
+            clock.skip_leap_day(events.map(|it| &mut it.time).chain(unread).collect())
+        });
         if options.time_unit.is_some() && !clock.is_numeric() {
             source.notes.push("the time unit has no effect: there are no numeric times".to_owned());
         }
@@ -87,19 +86,25 @@ impl RecordedHistory {
             let note = "`acquire` was read as a request, because other events report the grants";
             source.notes.push(note.to_owned());
         }
-        let default = on_scale(layout.lease, "--lease", clock, &source)?;
-        let skew = on_scale(layout.skew, "--skew", clock, &source)?;
+        let default = on_scale(options.lease, "--lease", clock, &source)?;
+        let skew = on_scale(options.skew, "--skew", clock, &source)?;
         source.notes.extend(lease::resolve(&source.operations, &mut details, clock, default));
         let shows_lease =
             |it: &Detail| it.is_event || it.lease.is_some() || it.kind != Kind::Operation;
         let is_leased = details.iter().any(shows_lease);
-        let terms = Terms { is_leased, default, second: clock.length(1_000_000_000) };
+        let terms = Terms { is_leased, default, second: clock.length(1_000_000_000), nests: true };
+        let (allowance, hides_order) =
+            skew::allowance(&mut source.operations, &details, clock, format, skew);
         let history = Self {
             source,
             details,
             labels,
             terms,
+            unread,
             skew,
+            allowance,
+            hides_order,
+            start_of_march: start_of_march.flatten(),
             format,
             clock,
             expiries: Expiries::default(),
@@ -141,6 +146,7 @@ impl RecordedHistory {
             source,
             details: self.details.clone(),
             labels: Labels::default(),
+            unread: Vec::new(),
             expiries: Expiries::default(),
             times: Vec::new(),
             ranked: History::default(),
@@ -178,13 +184,23 @@ impl RecordedHistory {
     }
 
     /// Returns the history without the releases that show nothing about the lock.
-    pub(crate) fn for_checker(&self) -> History {
+    pub fn for_checker(&self) -> History {
         self.history_of(self.evidence.iter().copied())
     }
 
     /// Returns the history as the clients saw it.
     pub(crate) fn for_monitors(&self) -> History {
         self.history_of(self.operations().take_while(|index| *index < self.details.len()))
+    }
+
+    /// Returns a text that two files share if the same operations, names and values were read.
+    pub fn fingerprint(&self) -> String {
+        let Self { source, details, labels, unread, .. } = self;
+        let unread = Vec::from_iter(unread.iter().map(|it| (it.line, &it.text)));
+        format!(
+            "{:?}",
+            (&source.operations, &source.clients, &source.locks, details, labels, unread)
+        )
     }
 
     /// Returns the format that was read.
@@ -220,8 +236,12 @@ impl RecordedHistory {
         notes.chain(ignored).chain(lookalikes.into_iter().flatten()).collect()
     }
 
-    /// Describes the lease and the skew, if the log has a lease or a skew was given.
-    #[doc(hidden)]
+    /// Returns true if the lock was taken to have a lease.
+    pub fn is_leased(&self) -> bool {
+        self.terms.is_leased
+    }
+
+    /// Describes the lease and the skew, if either can affect a verdict.
     pub fn describe_timing(&self) -> Option<String> {
         let show = |length| {
             self.clock.show_length(length).unwrap_or_else(|| Clock::ticks(length).to_string())
@@ -236,6 +256,10 @@ impl RecordedHistory {
         };
         match self.skew {
             Some(skew) => Some(format!("{lease}; clocks differ by at most {}", show(skew))),
+            None if self.allowance > 0 => Some(format!(
+                "{lease}; an overlap of up to {} is unknown (bound the skew with --skew)",
+                show(self.allowance)
+            )),
             None => self
                 .terms
                 .is_leased
@@ -244,12 +268,14 @@ impl RecordedHistory {
     }
 }
 
-/// Warns of two names that differ only in letter case or surrounding punctuation. Lock services
+/// Warns of two names that differ only in letter case, surrounding punctuation or the encoding of
+/// an accent. Lock services
 /// treat them as different, but in an edited file they may be meant as one.
 fn lookalikes<'a>(kind: &str, mut names: impl Iterator<Item = &'a String>) -> Option<String> {
     let mut seen = BTreeMap::new();
     names.find_map(|name| {
-        let plain = name.trim_matches(|sign: char| !sign.is_alphanumeric()).to_lowercase();
+        let plain = String::from_iter(name.nfkc());
+        let plain = plain.trim_matches(|sign: char| !sign.is_alphanumeric()).to_lowercase();
         let other = seen.insert(plain, name)?;
         Some(format!("`{other}` and `{name}` were treated as different {kind}"))
     })
@@ -272,13 +298,13 @@ fn with_plain_lines(text: &str) -> Cow<'_, str> {
 
 /// Returns the first and the last timestamp. The return of an unknown outcome is left out, because
 /// it is often a stand-in for the end of time.
-fn span(operations: &[SourceOperation]) -> (i128, i128) {
+fn span(operations: &[SourceOperation]) -> Extremes {
     let events = operations.iter().flat_map(|operation| {
         let end = operation.end.filter(|_| operation.outcome != OperationOutcome::Unknown);
         [operation.call].into_iter().chain(end)
     });
-    let times = events.filter(|event| event.timed).map(|event| (event.time, event.time));
-    times.reduce(|(first, last), (time, _)| (first.min(time), last.max(time))).unwrap_or_default()
+    let times = events.filter(|event| event.timed).map(|event| event.time);
+    Extremes { first: times.clone().min().unwrap_or(0), last: times.max().unwrap_or(0) }
 }
 
 fn distinct_times(source: &SourceHistory) -> Vec<i128> {
@@ -322,7 +348,8 @@ fn check_times(
         let message = format!("the times have no date; join the column `{name}` with each of them");
         return Err(SourceError { line: 1, message });
     }
-    let message = match Clock::mixed_units(&distinct_times(source)).filter(|_| unit.is_none()) {
+    let may_mix = unit.is_none() && clock.is_numeric();
+    let message = match may_mix.then(|| Clock::mixed_units(&distinct_times(source))).flatten() {
         Some((coarse, fine)) => Some(format!(
             "this time is in {fine} since 1970, but others are in {coarse}; convert all to one unit"
         )),

@@ -1,36 +1,54 @@
 //! Collects rows into a history: the common part of the JSON, table and log readers.
 
+mod clients;
+mod meaning;
+pub(crate) mod unread;
+
 use crate::columns::{ColumnChoice, Columns, Field};
 use crate::details::{Detail, Kind};
 use crate::failures::is_unrelated;
-use crate::json;
+use crate::json::{self, Fields};
 use crate::lease::Lease;
-use crate::messages::interpret;
+use crate::log::collector::{Line, Origin};
+use crate::log::record::Record;
+use crate::messages::Found;
+use crate::problem::Problem;
 use crate::reading::Reading;
-use crate::row::{Row, invalid, without_zero_fraction};
-use crate::words::{Meaning, Verb};
-use locklab_core::id::{ClientId, Incarnation, LockId, Owner};
-use locklab_core::spec::linearizable::{
-    OperationOutcome, SourceError, SourceEvent, SourceHistory, SourceOperation,
-};
+use crate::row::{Row, without_zero_fraction};
+use crate::source::{SourceError, SourceEvent, SourceHistory, SourceOperation};
+use crate::words::Meaning;
+use clients::Clients;
+use locklab_contract::id::{Incarnation, LockId, Owner};
+use locklab_core::spec::linearizable::OperationOutcome;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use unread::Candidate;
 
 /// Collects rows into a history.
 #[derive(Default)]
 pub(crate) struct Rows {
     pub(crate) source: SourceHistory,
-    clients: BTreeMap<String, usize>,
+    clients: Clients,
     locks: BTreeMap<String, usize>,
-    /// The columns of each kind of record so far.
-    layouts: BTreeMap<Vec<String>, Rc<Columns>>,
+    /// The columns of each kind of record so far, by its joined names.
+    layouts: BTreeMap<String, Rc<Columns>>,
+    /// The columns of a line that has only a message.
+    text_layout: Option<Rc<Columns>>,
     names: BTreeSet<String>,
-    /// The number of messages that are not events.
-    skipped: usize,
-    /// The line of the first of them that mentions a lock.
-    first_suspicious: Option<usize>,
+    /// The meaning of each action so far, with the index of the user's pattern for it.
+    actions: BTreeMap<String, (Meaning, Option<usize>)>,
     /// The indices of the user's patterns that matched.
     matched: BTreeSet<usize>,
+    /// The number of rows that are not events.
+    skipped: usize,
+    /// The line of the first of them that mentions a lock.
+    first_mention: Option<usize>,
+    /// Those of them that look like events.
+    candidates: Vec<Candidate>,
+    /// The first record that a log may have, but a history may not.
+    foreign: Option<SourceError>,
+    /// The first unknown action without a lock. It is an error if no row has a lock.
+    unknown_action: Option<SourceError>,
 }
 
 /// Returns the index of a name, in order of first appearance.
@@ -48,7 +66,10 @@ impl Rows {
         &mut self,
         columns: &Columns,
         reading: &mut Reading<'_>,
-    ) -> Result<(), String> {
+    ) -> Result<(), Problem> {
+        if columns.is_accepted.replace(true) {
+            return Ok(());
+        }
         for name in columns.unused()? {
             self.source.ignore_field(name);
         }
@@ -57,71 +78,101 @@ impl Rows {
         Ok(())
     }
 
-    /// Adds an operation that names its own fields.
+    /// Records an error that stands unless the file turns out to be a log.
+    pub(crate) fn reject_unless_log(&mut self, error: SourceError) {
+        self.foreign.get_or_insert(error);
+    }
+
+    /// Adds the line of a log.
+    pub(crate) fn push_line(
+        &mut self,
+        line: usize,
+        Line { origin, record }: Line<'_>,
+        reading: &mut Reading<'_>,
+    ) -> Result<(), Problem> {
+        match record {
+            Record::Fields(fields) => self.push_record(line, fields, &origin, reading),
+            Record::Text(text) => {
+                let new = || Rc::new(Columns::new(vec![Field::Message.name().to_owned()], &[]));
+                let columns = Rc::clone(self.text_layout.get_or_insert_with(new));
+                self.push(line, &columns, &[text], &origin, reading)
+            }
+            Record::Damaged(text) => {
+                let message = "invalid JSON: the line is not a whole object".to_owned();
+                self.reject_unless_log(SourceError { line, message });
+                self.skip_damaged(line, text, reading);
+                Ok(())
+            }
+        }
+    }
+
+    /// Adds a record that names its own fields.
     pub(crate) fn push_record(
         &mut self,
         line: usize,
-        record: Vec<(String, String)>,
+        mut fields: Fields<'_>,
+        origin: &Origin<'_>,
         reading: &mut Reading<'_>,
-    ) -> Result<(), String> {
-        let (names, values): (Vec<String>, Vec<String>) = record.into_iter().unzip();
-        let columns = match self.layouts.get(&names) {
-            Some(columns) => Rc::clone(columns),
-            None => {
-                let columns = Rc::new(Columns::new(names.clone(), &reading.layout.columns));
-                self.accept_columns(&columns, reading)?;
-                Rc::clone(self.layouts.entry(names).or_insert(columns))
-            }
-        };
-        let cells: Vec<&str> = values.iter().map(String::as_str).collect();
-        self.push(line, &columns, &cells, reading)
-    }
-
-    /// Records that a message is not an event.
-    pub(crate) fn skip(&mut self, line: usize, message: &str) {
-        self.skipped += 1;
-        if self.first_suspicious.is_none() {
-            let message = message.to_lowercase();
-            let is_suspicious = ["lock", "lease", "leader"].iter().any(|it| message.contains(it));
-            self.first_suspicious = is_suspicious.then_some(line);
+    ) -> Result<(), Problem> {
+        let choices = &reading.options.columns;
+        let mut columns = self.layout(&fields, choices);
+        if fields.has_objects() && !columns.has_whole_calls(choices) {
+            // In an envelope, the message is a record of its own.
+            fields = fields.flattened(|at| columns.position(Field::Message) == Some(at));
+            columns = self.layout(&fields, choices);
         }
+        let cells: Vec<&str> = fields.0.iter().map(|(_, value)| &**value).collect();
+        self.push(line, &columns, &cells, origin, reading)
     }
 
-    pub(crate) fn push(
+    fn layout(&mut self, fields: &Fields<'_>, choices: &[ColumnChoice]) -> Rc<Columns> {
+        let mut key = String::with_capacity(128);
+        key.extend(fields.0.iter().flat_map(|(name, _)| [&**name, "\0"]));
+        if let Some(columns) = self.layouts.get(&key) {
+            return Rc::clone(columns);
+        }
+        let names = Vec::from_iter(fields.0.iter().map(|(name, _)| name.to_string()));
+        self.names.extend(names.iter().cloned());
+        let applies = |it: &&ColumnChoice| !it.is_about_message() || it.position(&names).is_some();
+        let choices = Vec::from_iter(choices.iter().filter(applies).cloned());
+        Rc::clone(self.layouts.entry(key).or_insert(Rc::new(Columns::new(names, &choices))))
+    }
+
+    /// Adds a row whose meaning is known.
+    fn add<'a>(
         &mut self,
         line: usize,
-        columns: &Columns,
-        cells: &[&str],
+        mut row: Row<'a>,
+        Found { meaning, fields, pattern, library }: Found<'a>,
         reading: &mut Reading<'_>,
-    ) -> Result<(), String> {
-        let mut row = Row { columns, cells, from_message: Vec::new() };
-        let Some(meaning) = self.meaning(line, &mut row, reading)? else { return Ok(()) };
+    ) -> Result<(), Problem> {
+        self.matched.extend(pattern);
+        row.from_message.extend(fields);
         let (kind, action) = meaning.stored(row.is_bare());
-        let action = row.with_mode(action)?;
-        let client = ClientId::at(intern(&mut self.clients, row.required(Field::Client)?));
-        let lock = LockId::at(intern(&mut self.locks, &row.lock()));
-        if self.locks.len() > 1 && self.locks.contains_key("") {
-            return Err("some operations name a lock and others do not; name it in all".to_owned());
+        // Such a row need not name a client or a lock.
+        if kind == Kind::Remark {
+            self.skipped += 1;
+            return Ok(());
         }
-        let mut event = |field: Field, cell: &str| match reading.times.parse(cell) {
-            Ok(time) => Ok(SourceEvent { line, time, timed: true }),
-            Err(problem) => Err(format!("`{}` is `{cell}`: {problem}", field.name())),
-        };
-        let is_event = columns.has_events();
-        let first = if is_event { Field::Time } else { Field::Called };
-        let call = event(first, row.required(first)?)?;
-        let end = row.optional(Field::Returned).map(|cell| event(Field::Returned, cell));
-        let is_instant = is_event || kind == Kind::Loss;
-        let end = end.transpose()?.or(is_instant.then_some(call));
+        self.accept_columns(row.columns, reading)?;
+        let action = row.with_mode(action)?;
+        let (is_event, is_logged) = (row.is_event(), row.is_logged());
+        let (call, end) = moments(line, &row, reading)?;
+        let end = end.or((is_event || kind == Kind::Loss).then_some(call));
+        let client =
+            self.clients.id(row.client()).ok_or_else(|| match row.columns.names.len() {
+                1 => Problem::NoClient,
+                _ => row.missing(Field::Client),
+            })?;
+        let lock = LockId::at(intern(&mut self.locks, &row.lock()));
         let outcome = row.outcome(meaning)?;
         if end.is_none() && outcome != OperationOutcome::Unknown {
-            let missing = row.required(Field::Returned).err();
-            let missing = missing.unwrap_or_else(|| "`returned` is missing".to_owned());
-            return Err(format!("{missing}; only an unknown outcome may omit it"));
+            return Err(Problem::NoReturn(Box::new(row.missing(Field::Returned))));
         }
         let has_unrelated_error = outcome == OperationOutcome::Fail
             && row.optional(Field::Error).is_some_and(is_unrelated);
-        let mut detail = Detail { kind, is_event, has_unrelated_error, ..Detail::default() };
+        let mut detail =
+            Detail { kind, is_event, is_logged, library, has_unrelated_error, ..Detail::default() };
         self.read_extras(&row, &mut detail, reading)?;
         detail.lease = detail.lease.filter(|_| action.acquires() || kind == Kind::Renewal);
         let incarnation = Incarnation(row.number(Field::Life)?.unwrap_or(1));
@@ -133,59 +184,15 @@ impl Rows {
         Ok(())
     }
 
-    /// Returns `None` for a row that is skipped. An unknown action is an error, but a log has many
-    /// messages that are not about locks.
-    fn meaning(
-        &mut self,
-        line: usize,
-        row: &mut Row<'_>,
-        reading: &Reading<'_>,
-    ) -> Result<Option<Meaning>, String> {
-        let is_message = row.columns.position(Field::Message).is_some();
-        let text = match is_message {
-            true => row.get(Field::Message).unwrap_or_default(),
-            false => row.required(Field::Action)?,
-        };
-        // In `event=lock status=released`, the outcome names the event.
-        if row.columns.has_events()
-            && ["lock", "lease"].iter().any(|noun| text.eq_ignore_ascii_case(noun))
-            && let Some(meaning) = row.get(Field::Outcome).and_then(Meaning::of)
-            && meaning.verb != Verb::Nothing
-        {
-            row.from_message.push((Field::Outcome, ""));
-            return Ok(Some(meaning));
-        }
-        let Some(found) = interpret(text, &reading.layout.events) else {
-            if is_message {
-                self.skip(line, text);
-                return Ok(None);
-            }
-            let expected = format!(
-                "acquire, renew, release, lost or lease-ended; explain it with `--event \
-                 'MEANING={text}'`, where MEANING is {}",
-                Meaning::NAMES
-            );
-            return Err(invalid(Field::Action, text, &expected));
-        };
-        self.matched.extend(found.pattern);
-        row.from_message = found.fields;
-        // Such a row need not name a client or a lock.
-        if found.meaning.stored(row.is_bare()).0 == Kind::Remark {
-            self.skip(line, "");
-            return Ok(None);
-        }
-        Ok(Some(found.meaning))
-    }
-
     /// Reads the lease, and the unused fields that could name the lock.
     fn read_extras(
         &mut self,
         row: &Row<'_>,
         detail: &mut Detail,
         reading: &mut Reading<'_>,
-    ) -> Result<(), String> {
+    ) -> Result<(), Problem> {
         let columns = row.columns;
-        let choices = &reading.layout.columns;
+        let choices = &reading.options.columns;
         let mut unused =
             Vec::from_iter(columns.unread.iter().map(|at| (&*columns.names[*at], row.cell(*at))));
         if let Some(cell) = row.optional(Field::Lease) {
@@ -205,36 +212,62 @@ impl Rows {
                         "a duration such as `30s`, or the time of expiry; to skip the column, pass \
                          `--column ignore={name}`"
                     );
-                    return Err(invalid(Field::Lease, cell, &expected));
+                    return Err(Problem::invalid(Field::Lease, cell, &expected));
                 }
             }
         }
-        let has_lock = row.get(Field::Lock).is_some();
+        let has_lock = row.get(Field::Lock).or(row.origin.lock).is_some();
         for (name, cell) in unused {
-            let mut label = |field: (&str, &str)| {
-                detail.labels.extend(reading.labels.label(field, has_lock, choices));
+            let mut label = |name: &str, value: &str| {
+                detail.labels.extend(reading.labels.label(name, value, has_lock, choices));
             };
             match json::nested_fields(name, cell) {
-                Some(fields) => fields.iter().for_each(|(name, value)| label((name, value))),
-                None => label((name, cell)),
+                Some(fields) => fields.iter().for_each(|(name, value)| label(name, value)),
+                None => label(name, cell),
             }
         }
         Ok(())
     }
 
-    pub(crate) fn finish(self, reading: &mut Reading<'_>) -> Result<SourceHistory, SourceError> {
-        let Self { mut source, clients, locks, names, skipped, first_suspicious, matched, .. } =
-            self;
-        let names = Vec::from_iter(
-            names.into_iter().chain(reading.labels.names()).collect::<BTreeSet<_>>(),
-        );
-        if let Some(choice) = reading.layout.columns.iter().find(|it| it.position(&names).is_none())
+    pub(crate) fn finish(
+        mut self,
+        reading: &mut Reading<'_>,
+    ) -> Result<SourceHistory, SourceError> {
+        let is_log = reading.details.iter().any(|detail| detail.is_logged);
+        let has_names = self.locks.keys().any(|name| !name.is_empty());
+        let errors = [self.foreign.take(), self.unknown_action.take().filter(|_| !has_names)];
+        if let Some(error) =
+            errors.into_iter().flatten().min_by_key(|it| it.line).filter(|_| !is_log)
+        {
+            return Err(error);
+        }
+        self.names.extend(reading.labels.names());
+        let names = Vec::from_iter(std::mem::take(&mut self.names));
+        if let Some(choice) =
+            reading.options.columns.iter().find(|it| it.position(&names).is_none())
         {
             return Err(SourceError { line: 1, message: choice.not_found(&names) });
         }
-        reading.skipped_rows = skipped;
-        if skipped > 0 {
-            let hint = first_suspicious.map(|line| {
+        self.withdraw_unnamed(reading)?;
+        reading.unread = self.unread(reading);
+        if let Some(unread) = reading.unread.first().filter(|_| reading.details.is_empty()) {
+            return Err(SourceError {
+                line: unread.line,
+                message: format!("the line {}", unread::ADVICE),
+            });
+        }
+        reading.skipped_rows = self.skipped;
+        self.add_notes(reading);
+        let Self { mut source, clients, locks, .. } = self;
+        source.clients = clients.finish(&mut source.operations);
+        source.locks = locks.into_iter().map(|(name, at)| (LockId::at(at), name)).collect();
+        Ok(source)
+    }
+
+    fn add_notes(&mut self, reading: &Reading<'_>) {
+        let Self { source, skipped, .. } = self;
+        if *skipped > 0 {
+            let hint = self.first_mention.map(|line| {
                 format!(
                     "; line {line} is the first that mentions a lock (describe events with --event)"
                 )
@@ -242,20 +275,41 @@ impl Rows {
             let hint = hint.unwrap_or_default();
             source.notes.push(format!("lines that are not events were skipped: {skipped}{hint}"));
         }
-        for (index, pattern) in reading.layout.events.iter().enumerate() {
-            if !matched.contains(&index) {
+        for (index, pattern) in reading.options.events.iter().enumerate() {
+            if !self.matched.contains(&index) {
                 source.notes.push(format!("`--event {}` matched no line", pattern.written));
             }
         }
-        if locks.contains_key("") {
+        if self.locks.contains_key("") {
             let hint = match source.ignored_fields.is_empty() {
                 true => "",
                 false => " (name it with `--column lock=COLUMN`)",
             };
             source.notes.push(format!("no `lock` field, so all operations are on one lock{hint}"));
         }
-        source.clients = clients.into_iter().map(|(name, at)| (ClientId::at(at), name)).collect();
-        source.locks = locks.into_iter().map(|(name, at)| (LockId::at(at), name)).collect();
-        Ok(source)
     }
+}
+
+/// Returns the call and the return of a row, or the time of its event.
+fn moments(
+    line: usize,
+    row: &Row<'_>,
+    reading: &mut Reading<'_>,
+) -> Result<(SourceEvent, Option<SourceEvent>), Problem> {
+    let event = |field, cell: &str, time| match time {
+        Ok(time) => Ok(SourceEvent { line, time, timed: true }),
+        Err(reason) => Err(Problem::InvalidTime { field, cell: cell.to_owned(), reason }),
+    };
+    if row.is_logged() {
+        let times = row.times();
+        let cell = times.outer.ok_or_else(|| match row.origin.is_tail || row.cells.len() == 1 {
+            true => Problem::NoTimestamp,
+            false => row.missing(Field::Time),
+        })?;
+        return Ok((event(Field::Time, cell, reading.times.parse_logged(times))?, None));
+    }
+    let mut read = |field, cell| event(field, cell, reading.times.parse(cell));
+    let first = if row.is_event() { Field::Time } else { Field::Called };
+    let call = read(first, row.required(first)?)?;
+    Ok((call, row.optional(Field::Returned).map(|cell| read(Field::Returned, cell)).transpose()?))
 }

@@ -1,27 +1,143 @@
-//! Keeps a violation only if no skew within the bound explains it.
+//! Keeps a violation only if neither the clocks nor the order of logging can explain it.
 
-use crate::details::{is_grant, returned};
-use crate::overlap::overlaps;
-use crate::recorded::RecordedHistory;
-use locklab_core::contract::{Mode, Sharing};
-use locklab_core::id::Token;
+use crate::details::{Detail, Kind, is_grant, returned};
+use crate::expiry::{Expiries, Terms};
+use crate::format::Format;
+use crate::messages::Library;
+use crate::overlap::{Span, overlaps};
+use crate::recorded::{RecordedHistory, rank_of};
+use crate::source::SourceOperation;
+use crate::time::Clock;
+use locklab_contract::contract::{Mode, Sharing};
+use locklab_contract::id::Token;
 use locklab_core::spec::Verdict;
-use locklab_core::spec::linearizable::{OperationOutcome, SourceOperation};
+use locklab_core::spec::linearizable::{LockAction, OperationOutcome};
 use std::collections::BTreeMap;
 
-/// Replaces a violation that was found in the recorded times with a certain one, if there is any.
-pub(crate) fn reconsider(verdict: &mut Verdict, certain: impl FnOnce() -> Option<Verdict>) {
-    if let Verdict::Broken { reason, .. } = verdict {
-        let reason = format!("the skew may explain this: {reason}");
-        *verdict = certain().unwrap_or(Verdict::Unknown { reason });
+/// The allowance without `--skew`, in nanoseconds. ntpd lets each clock be 128 ms wrong before it
+/// steps it, and a program needs a moment to log a release.
+const DEFAULT_ALLOWANCE: i128 = 250_000_000;
+
+/// The time that ShedLock gets between freeing a lock and logging that, in nanoseconds. It includes
+/// the database's commit and reply.
+const SHEDLOCK_DELAY: i128 = 500_000_000;
+
+/// Returns the longest overlap that is no evidence of a violation, and true if equal times hide the
+/// order of events. If the lines show that order, it is added to the times.
+pub(crate) fn allowance(
+    operations: &mut [SourceOperation],
+    details: &[Detail],
+    clock: Clock,
+    format: Format,
+    skew: Option<i128>,
+) -> (i128, bool) {
+    let length = |nanos| clock.length(nanos).unwrap_or(0);
+    // Jepsen and Porcupine record in one process. So does a test whose calls have relative times.
+    let is_distributed =
+        format.has_columns() && (clock.is_date() || details.iter().any(|it| it.is_event));
+    let skew = skew.unwrap_or(if is_distributed { length(DEFAULT_ALLOWANCE) } else { 0 });
+    let is_late = details.iter().any(|it| it.library == Some(Library::ShedLock));
+    let allowance = skew + if is_late { length(SHEDLOCK_DELAY) } else { 0 };
+    let second = length(1_000_000_000);
+    if allowance == 0 || !clock.has_whole_seconds || !has_coarse_client(operations, second) {
+        return (allowance, false);
     }
+    let is_in_order =
+        details.iter().all(|it| it.is_event) && operations.is_sorted_by_key(|it| it.call.time);
+    for (operation, position) in operations.iter_mut().zip(0..).filter(|_| is_in_order) {
+        operation.call.time += position;
+        operation.end = Some(operation.call);
+    }
+    (allowance + second, !is_in_order)
+}
+
+/// Returns true if all times of some client are whole seconds.
+fn has_coarse_client(operations: &[SourceOperation], second: i128) -> bool {
+    let mut is_coarse = BTreeMap::new();
+    for operation in operations {
+        let is_whole = operation.call.time % second == 0 && returned(operation) % second == 0;
+        *is_coarse.entry(operation.process.client).or_insert(true) &= is_whole;
+    }
+    is_coarse.into_values().any(|it| it)
 }
 
 impl RecordedHistory {
+    /// Replaces a violation that was found in the recorded times with a certain one, if there is any.
+    pub(crate) fn reconsider(
+        &self,
+        verdict: &mut Verdict,
+        certain: impl FnOnce() -> Option<Verdict>,
+    ) {
+        if let Some((cause, reason)) = self.explanation(verdict) {
+            let reason = format!("{cause} may explain this: {reason}");
+            match (certain(), &*verdict) {
+                (Some(Verdict::Broken { at, .. }), Verdict::Broken { at: found, .. })
+                    if at == *found => {}
+                (certain, _) => *verdict = certain.unwrap_or(Verdict::Unknown { reason }),
+            }
+        }
+    }
+
+    /// Returns what could cause a violation under a correct lock, and the violation.
+    pub(crate) fn explanation<'a>(&self, verdict: &'a Verdict) -> Option<(&'static str, &'a str)> {
+        let Verdict::Broken { at, reason, .. } = verdict else { return None };
+        let time = self.times.get(rank_of(at.0))?;
+        let rows = self.rows().iter().enumerate();
+        let failing = Vec::from_iter(rows.filter(|(_, it)| returned(it) == *time).map(|it| it.0));
+        let cause = match () {
+            () if self.skew() > 0 => "the skew",
+            () if self.allowance > 0 && self.is_close_to_another(&failing) => {
+                "the hosts' clocks or the order of logging"
+            }
+            () if failing.iter().any(|row| self.repeats_grant(*row)) => {
+                "a restart, a repeated line or two clients with one name"
+            }
+            () => return None,
+        };
+        Some((cause, reason))
+    }
+
+    /// Returns true if another process acts on the same lock, or its lease ends, within the
+    /// allowance of one of these rows.
+    fn is_close_to_another(&self, rows: &[usize]) -> bool {
+        let cores =
+            self.cores(true).into_iter().map(|it| (it.lock, it.process, [it.start, it.end]));
+        let others =
+            self.rows().iter().map(|it| (it.lock, it.process, [it.call.time, returned(it)]));
+        let rows = Vec::from_iter(rows.iter().map(|row| &self.rows()[*row]));
+        others.chain(cores).any(|(lock, process, times)| {
+            rows.iter().filter(|row| row.lock == lock && row.process != process).any(|row| {
+                let is_close = |time: i128| {
+                    let distance = time.abs_diff(row.call.time).min(time.abs_diff(returned(row)));
+                    distance <= self.allowance.unsigned_abs()
+                };
+                times.into_iter().any(is_close)
+            })
+        })
+    }
+
+    /// Returns true for the event of a grant to a client whose previous event shows it as the holder.
+    fn repeats_grant(&self, row: usize) -> bool {
+        let grant = &self.rows()[row];
+        let own = self.rows().iter().enumerate().filter(|(index, it)| {
+            (it.process, it.lock) == (grant.process, grant.lock)
+                && (it.call.time, *index) < (grant.call.time, row)
+                && self.details[*index].kind != Kind::Remark
+        });
+        let previous = own.max_by_key(|(index, it)| (it.call.time, *index));
+        self.details[row].is_event
+            && is_grant(grant)
+            && previous.is_some_and(|(_, it)| it.action != LockAction::Release)
+    }
+
+    /// Returns the times during which the servers must have kept each hold.
+    fn cores(&self, nests: bool) -> Vec<Span> {
+        Expiries::find(self.rows(), &self.details, Terms { nests, ..self.terms }).cores
+    }
+
     /// Finds a grant that was made during another hold, and before its lease could expire.
-    pub(crate) fn certain_early_grant(&self, sharing: Sharing) -> Option<Verdict> {
-        let [earlier, later] =
-            *overlaps(self.expiries.cores.clone(), sharing, self.skew()).first()?;
+    pub(crate) fn certain_early_grant(&self, sharing: Sharing, nests: bool) -> Option<Verdict> {
+        let [earlier, later] = *overlaps(self.cores(nests), sharing, self.allowance).first()?;
         let reason = format!(
             "{} was granted {} at {} although {}, which acquired it at {}, had not released it, and \
              no lease had expired",
@@ -53,18 +169,18 @@ impl RecordedHistory {
             let grant = &operations[row];
             let first: &mut (Token, usize) = earliest.entry(grant.lock).or_insert((token, row));
             let is_stale = first.0 > token
-                && returned(&operations[first.1]).saturating_add(self.skew()) < grant.call.time;
+                && returned(&operations[first.1]).saturating_add(self.allowance) < grant.call.time;
             let twin = previous.insert(grant.lock, (token, row));
             let twin = twin.filter(|it| it.0 == token && operations[it.1].process != grant.process);
             let other = twin.or(is_stale.then_some(*first));
             if returned(grant) < returned(&operations[first.1]) {
                 *first = (token, row);
             }
-            Some(self.stale_token((token, row), other?))
+            Some(self.stale_token(token, row, other?))
         })
     }
 
-    fn stale_token(&self, (token, row): (Token, usize), other: (Token, usize)) -> Verdict {
+    fn stale_token(&self, token: Token, row: usize, other: (Token, usize)) -> Verdict {
         let granted = |row: usize| returned(&self.source.operations[row]);
         let reason = format!(
             "{} was granted {} with token {token} at {}, although {} was granted token {} at {}",

@@ -3,10 +3,13 @@
 mod printed;
 
 use crate::columns::{ColumnChoice, Columns, Field, REQUIRED};
+use crate::log::collector::Origin;
+use crate::problem::Problem;
 use crate::reading::Reading;
 use crate::rows::Rows;
+use crate::source::{SourceError, SourceHistory};
+use crate::time::find_timestamp;
 use csv::{Reader, ReaderBuilder, StringRecord};
-use locklab_core::spec::linearizable::{SourceError, SourceHistory};
 use std::cmp::Reverse;
 
 pub(crate) const DELIMITERS: [u8; 4] = *b",;\t|";
@@ -26,11 +29,11 @@ pub(crate) fn parse(text: &str, reading: &mut Reading<'_>) -> Result<SourceHisto
     let (text, stated_rows) = printed::without_decoration(text);
     let source = match printed::has_records(&text) {
         true => printed::parse_records(&text, reading)?,
-        false => match find_header(&text, &reading.layout.columns) {
+        false => match find_header(&text, &reading.options.columns) {
             Ok(header) => parse_rows(&text, header, reading)?,
             Err(error) => {
-                let text = printed::with_bars(&text, &reading.layout.columns).ok_or(error)??;
-                parse_rows(&text, find_header(&text, &reading.layout.columns)?, reading)?
+                let text = printed::with_bars(&text, &reading.options.columns).ok_or(error)??;
+                parse_rows(&text, find_header(&text, &reading.options.columns)?, reading)?
             }
         },
     };
@@ -79,10 +82,10 @@ fn parse_rows(
         }
         // Concatenated files repeat the header, possibly with the columns in another order.
         let is_header = cells.iter().eq(&columns.names);
-        let other = (!is_header).then(|| as_header(&cells, &reading.layout.columns)).flatten();
+        let other = (!is_header).then(|| as_header(&cells, &reading.options.columns)).flatten();
         if is_header || other.is_some() {
             columns = other.unwrap_or(columns);
-            rows.accept_columns(&columns, reading).map_err(at_line)?;
+            rows.accept_columns(&columns, reading).map_err(|it| it.at(line))?;
             continue;
         }
         if cells.iter().skip(columns.names.len()).any(|cell| !cell.is_empty()) {
@@ -96,10 +99,12 @@ fn parse_rows(
         for (position, time) in positions.into_iter().flatten().zip(&plain) {
             match time {
                 Some(time) => cells[position] = time,
-                None => check_precision(cells.get(position).unwrap_or(&"")).map_err(at_line)?,
+                None => {
+                    check_precision(cells.get(position).unwrap_or(&"")).map_err(|it| it.at(line))?
+                }
             }
         }
-        rows.push(line, &columns, &cells, reading).map_err(at_line)?;
+        rows.push(line, &columns, &cells, &Origin::default(), reading).map_err(|it| it.at(line))?;
     }
     commas.check()?;
     rows.finish(reading)
@@ -138,14 +143,20 @@ fn as_header(cells: &[&str], choices: &[ColumnChoice]) -> Option<Columns> {
 /// Returns true if one of the first lines names at least two fields.
 pub(crate) fn has_header(text: &str, choices: &[ColumnChoice]) -> bool {
     let is_header = |header: Header| header.columns.names.len() - header.columns.unread.len() >= 2;
-    printed::has_records(text) || best_header(text, choices).is_some_and(is_header)
+    printed::has_records(text)
+        || best_header(text, choices).is_some_and(is_header)
+        || printed::find_spaced_header(text, choices).is_some()
 }
 
 fn best_header(text: &str, choices: &[ColumnChoice]) -> Option<Header> {
     let mut candidates = Vec::new();
     let mut offset = 0;
     for (index, line) in text.split_inclusive('\n').take(HEADER_WITHIN).enumerate() {
-        for delimiter in DELIMITERS.into_iter().filter(|it| line.as_bytes().contains(it)) {
+        // The line of a log can have commas and words such as `status`.
+        let is_logged = line.contains("{\"") || find_timestamp(line).is_some();
+        for delimiter in
+            DELIMITERS.into_iter().filter(|it| !is_logged && line.as_bytes().contains(it))
+        {
             if let Some(Ok(record)) = reader(line, delimiter).records().next() {
                 let columns = columns_of(&record.iter().collect::<Vec<_>>(), choices);
                 candidates.push(Header { line: index + 1, offset, delimiter, columns });
@@ -186,13 +197,11 @@ fn find_header(text: &str, choices: &[ColumnChoice]) -> Result<Header, SourceErr
 
 /// Rejects a time such as `1.76761E+12`, which a spreadsheet has rounded. Rounding makes all
 /// operations concurrent, which would hide violations.
-fn check_precision(time: &str) -> Result<(), String> {
+fn check_precision(time: &str) -> Result<(), Problem> {
     let Some((mantissa, exponent)) = time.split_once(['e', 'E']) else { return Ok(()) };
     let digits = mantissa.bytes().filter(u8::is_ascii_digit).count();
     match exponent.parse::<usize>() {
-        Ok(exponent) if digits <= exponent => Err(format!(
-            "the time `{time}` was rounded; format the column as text and export it again"
-        )),
+        Ok(exponent) if digits <= exponent => Err(Problem::RoundedTime(time.to_owned())),
         _ => Ok(()),
     }
 }

@@ -3,8 +3,8 @@
 //! Checkers and monitors are shared with the simulator, so they write `c1`, `L2` and `0.003 s`.
 
 use crate::recorded::{NANOS_PER_RANK, RecordedHistory, rank_of};
-use locklab_core::id::{ClientId, LockId, Owner};
-use locklab_core::spec::linearizable::{SourceEvent, SourceOperation};
+use crate::source::{SourceEvent, SourceOperation};
+use locklab_contract::id::{ClientId, LockId, Owner};
 
 /// A word that stands for something in the file.
 enum Reference {

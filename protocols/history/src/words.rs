@@ -61,6 +61,14 @@ const STAGES: [(Stage, &str); 3] = [
 /// Words that can surround a verb without changing it.
 const NOUNS: &str = "lock lease leader leadership mutex election the a to on was";
 
+/// Returns true for a lowercase word that shows a message to be about a lock.
+pub(crate) fn is_lock_noun(word: &str) -> bool {
+    matches!(
+        word,
+        "lock" | "lease" | "leader" | "leadership" | "leading" | "mutex" | "redlock" | "semaphore"
+    )
+}
+
 impl Meaning {
     /// The names that `--event` documents.
     pub(crate) const NAMES: &str = "acquired, renewed, holding, released, lost, expired or ignore";

@@ -10,7 +10,6 @@ pub type SourcedSettings = BTreeMap<String, SourcedValue>;
 /// The value of a lock setting, and where it comes from.
 #[derive(Clone, PartialEq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct SourcedValue {
     /// The value, as in the `[lock]` table of a scenario.
     pub value: serde_json::Value,
@@ -21,7 +20,6 @@ pub struct SourcedValue {
 /// A client library and server at a stated version, and how to simulate them.
 #[derive(Clone, PartialEq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Profile {
     /// The name in commands and reports: the file's name.
     #[serde(skip)]
@@ -78,7 +76,6 @@ fn default_per_operation() -> bool {
 /// What changes when a product runs on a primary with a replica.
 #[derive(Clone, PartialEq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Replicated {
     /// The built-in lock to use instead of the profile's.
     pub algorithm: Option<String>,
@@ -93,7 +90,6 @@ pub struct Replicated {
 /// The questions that every profile answers.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Behavior {
     /// How long does a lock last, and by whose clock?
     pub lease: String,
@@ -112,7 +108,6 @@ pub struct Behavior {
 /// A bug in some versions of a product.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct KnownBug {
     /// The affected versions.
     pub versions: String,
@@ -127,7 +122,6 @@ pub struct KnownBug {
 /// A way to run a product's servers.
 #[derive(Clone, PartialEq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Deployment {
     /// The name after `-on-` in a product name: the file's name.
     #[serde(skip)]
@@ -160,7 +154,7 @@ pub struct Deployment {
 
 impl Profile {
     /// Returns the servers that it can run on.
-    pub fn servers(&self) -> Vec<&str> {
+    pub(crate) fn servers(&self) -> Vec<&str> {
         match &self.runs_on {
             Some(servers) => servers.iter().map(String::as_str).collect(),
             None => super::algorithm(&self.algorithm).runs_on.to_vec(),
@@ -194,26 +188,55 @@ impl Deployment {
 /// The keys that identify a profile, and that `based_on` therefore does not copy.
 const NOT_INHERITED: [&str; 4] = ["about", "aliases", "compared", "closest_to"];
 
+/// An invalid file of a profile or a deployment.
+#[derive(Debug, thiserror::Error)]
+#[error("{name}.toml: {problem}")]
+pub(super) struct FileError {
+    name: String,
+    problem: Box<Problem>,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum Problem {
+    #[error(transparent)]
+    Toml(#[from] toml::de::Error),
+    #[error("there is no profile `{0}`")]
+    UnknownBase(String),
+    #[error("`based_on` must be the name of a profile")]
+    BaseIsNoName,
+    #[error("`based_on` forms a cycle")]
+    Cycle,
+    #[error("`omits` must be a list of topics")]
+    OmitsIsNoList,
+    #[error("`omits`: no inherited difference has the topic `{0}`")]
+    UnknownTopic(String),
+}
+
+impl FileError {
+    fn new(name: &str, problem: impl Into<Problem>) -> Self {
+        Self { name: name.to_owned(), problem: Box::new(problem.into()) }
+    }
+}
+
 /// Parses profiles from their names and texts.
-pub(super) fn read_profiles(files: &[(&str, &str)]) -> Result<Vec<Profile>, String> {
+pub(super) fn read_profiles(files: &[(&str, &str)]) -> Result<Vec<Profile>, FileError> {
     let mut tables = BTreeMap::new();
     for (name, text) in files {
-        let table: Table = text.parse().map_err(|error| format!("{name}.toml: {error}"))?;
-        tables.insert(*name, table);
+        tables.insert(*name, text.parse::<Table>().map_err(|error| FileError::new(name, error))?);
     }
     let read = |(name, _): &(&str, &str)| {
         let table = with_inherited(name, &tables, tables.len());
-        let profile = table.and_then(|table| table.try_into().map_err(|error| format!("{error}")));
-        let profile: Profile = profile.map_err(|error| format!("{name}.toml: {error}"))?;
+        let profile = table.and_then(|table| Ok(table.try_into()?));
+        let profile: Profile = profile.map_err(|problem| FileError::new(name, problem))?;
         Ok(Profile { name: (*name).to_owned(), ..profile })
     };
     files.iter().map(read).collect()
 }
 
 /// Parses deployments from their names and texts.
-pub(super) fn read_deployments(files: &[(&str, &str)]) -> Result<Vec<Deployment>, String> {
+pub(super) fn read_deployments(files: &[(&str, &str)]) -> Result<Vec<Deployment>, FileError> {
     let read = |(name, text): &(&str, &str)| {
-        let deployment = toml::from_str(text).map_err(|error| format!("{name}.toml: {error}"))?;
+        let deployment = toml::from_str(text).map_err(|error| FileError::new(name, error))?;
         Ok(Deployment { name: (*name).to_owned(), ..deployment })
     };
     files.iter().map(read).collect()
@@ -224,12 +247,12 @@ fn with_inherited(
     name: &str,
     tables: &BTreeMap<&str, Table>,
     depth: usize,
-) -> Result<Table, String> {
-    let own = tables.get(name).ok_or_else(|| format!("there is no profile `{name}`"))?;
+) -> Result<Table, Problem> {
+    let own = tables.get(name).ok_or_else(|| Problem::UnknownBase(name.to_owned()))?;
     let mut own = own.clone();
     let Some(base) = own.remove("based_on") else { return Ok(own) };
-    let base = base.as_str().ok_or("`based_on` must be the name of a profile")?;
-    let depth = depth.checked_sub(1).ok_or("`based_on` forms a cycle")?;
+    let base = base.as_str().ok_or(Problem::BaseIsNoName)?;
+    let depth = depth.checked_sub(1).ok_or(Problem::Cycle)?;
     let mut table = with_inherited(base, tables, depth)?;
     table.retain(|key, _| !NOT_INHERITED.contains(&key));
     if let Some(topics) = own.remove("omits") {
@@ -240,15 +263,14 @@ fn with_inherited(
 }
 
 /// Removes the inherited differences that begin with one of these topics and a colon.
-fn omit_differences(table: &mut Table, topics: Value) -> Result<(), String> {
-    let topics: Vec<String> = topics.try_into().map_err(|_| "`omits` must be a list of topics")?;
+fn omit_differences(table: &mut Table, topics: Value) -> Result<(), Problem> {
+    let topics: Vec<String> = topics.try_into().map_err(|_| Problem::OmitsIsNoList)?;
     for topic in topics {
         let prefix = format!("{topic}: ");
         let has_topic = |entry: &Value| entry.as_str().is_some_and(|it| it.starts_with(&prefix));
         let differences = table.get_mut("differences").and_then(Value::as_array_mut);
         let differences = differences.filter(|all| all.iter().any(has_topic));
-        let unknown = || format!("`omits`: no inherited difference has the topic `{topic}`");
-        differences.ok_or_else(unknown)?.retain(|entry| !has_topic(entry));
+        differences.ok_or(Problem::UnknownTopic(topic))?.retain(|entry| !has_topic(entry));
     }
     Ok(())
 }

@@ -1,9 +1,9 @@
 //! A profile on a deployment, as a lock that can be built and simulated.
 
 use super::{Deployment, ON, Profile, Replicated, SharedDifference, SourcedSettings, shared};
-use crate::contract::{Erased, Side};
-use crate::family::{Description, Setting, Values};
-use crate::text::parse_duration;
+use locklab_contract::contract::{Erased, Side};
+use locklab_contract::family::{Description, InvalidSetting, Setting, Values};
+use locklab_contract::text::parse_duration;
 use serde_json::{Map, Value};
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -233,13 +233,16 @@ impl Product {
         &'static self,
         settings: &Settings,
         servers: Option<usize>,
-    ) -> Result<Erased, (String, String)> {
+    ) -> Result<Erased, InvalidSetting> {
         let deployment = self.deployment_with(settings);
         let algorithm = self.algorithm_on(deployment);
         let mut own = settings.clone();
         for selector in self.selectors() {
             if let Some(value) = own.remove(&selector.key) {
-                selector.values.check(&value).map_err(|why| (selector.key, why.into()))?;
+                selector
+                    .values
+                    .check(&value)
+                    .map_err(|why| InvalidSetting::new(&selector.key, why))?;
             }
         }
         let mut all = values(&self.settings_on(deployment));

@@ -6,7 +6,6 @@ use std::sync::LazyLock;
 /// A difference between the simulation and every product that some algorithms imitate.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct SharedDifference {
     /// A short heading.
     pub topic: String,

@@ -1,13 +1,16 @@
 use super::*;
-use crate::contract::Protocol;
+use locklab_contract::contract::Protocol;
 use serde_json::{Map, json};
 use std::collections::BTreeSet;
 
-fn build(product: &'static Product, settings: serde_json::Value) -> crate::contract::Erased {
+fn build(
+    product: &'static Product,
+    settings: serde_json::Value,
+) -> locklab_contract::contract::Erased {
     let settings: Map<_, _> = serde_json::from_value(settings).expect("a table");
     let lock = product.description();
     let built = lock.build.expect("products can be built")(lock, &settings, None);
-    built.unwrap_or_else(|(key, why)| panic!("{}: `{key}` {why}", product.name()))
+    built.unwrap_or_else(|invalid| panic!("{}: {invalid}", product.name()))
 }
 
 #[test]
@@ -92,7 +95,7 @@ fn unmodelled_names_point_to_the_closest_profile() {
 
 #[test]
 fn invalid_profiles_are_rejected_with_their_file_name() {
-    let error = |files: &[(&str, &str)]| file::read_profiles(files).expect_err("it is invalid");
+    let error = |files: &[(&str, &str)]| file::read_profiles(files).unwrap_err().to_string();
     assert!(error(&[("a", "based_on = 'a'")]).contains("a.toml: `based_on` forms a cycle"));
     assert!(error(&[("a", "based_on = 'b'")]).contains("there is no profile `b`"));
     assert!(error(&[("a", "algorithm = 'ttl'")]).contains("missing field"));

@@ -1,15 +1,15 @@
 //! The duties of a host, and the inputs that nodes must bear, as far as they can be tested without
 //! one.
 //!
-//! The numbers are those of the duties in `locklab_protocols::contract`.
+//! The numbers are those of the duties in `locklab_contract::contract`.
 
 mod adversary;
 
 use adversary::{Adversary, Move};
-use locklab_protocols::contract::{Erased, Machine};
-use locklab_protocols::family::{Description, Setting, Values};
+use locklab_contract::contract::{Erased, Machine};
+use locklab_contract::family::{Description, Setting, Values};
+use locklab_contract::prelude::*;
 use locklab_protocols::locks::descriptions;
-use locklab_protocols::prelude::*;
 use proptest::prelude::*;
 use proptest::test_runner::{RngAlgorithm, TestRunner};
 use serde_json::{Map, Value};

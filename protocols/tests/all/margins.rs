@@ -1,8 +1,8 @@
 //! The validity that clients rely on matches the documented margin.
 
-use locklab_core::margin::Margin;
+use locklab_contract::margin::Margin;
+use locklab_locks_redis::common as redis;
 use locklab_protocols::locks::{raft, two_phase};
-use locklab_protocols::redis;
 use std::time::Duration;
 
 #[test]

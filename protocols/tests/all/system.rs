@@ -1,16 +1,14 @@
 //! The operations of a host on a node and on its disk, one node after the other.
 
-use locklab_protocols::application::AppTimer;
-use locklab_protocols::application::Workload;
-use locklab_protocols::contract::{Effect, Fencing, Input};
-use locklab_protocols::contract::{Reading, StorageEvent};
-use locklab_protocols::id::{ClientId, Incarnation, NodeId, ServerId};
-use locklab_protocols::id::{LockId, Owner, Token, Version};
+use locklab_contract::application::{AppTimer, Workload};
+use locklab_contract::contract::{Effect, Fencing, Input, Reading, StorageEvent};
+use locklab_contract::id::{
+    ClientId, Incarnation, LockId, NodeId, Owner, ServerId, Token, Version,
+};
+use locklab_contract::storage::{Request, StorageDisk, StorageMessage, StorageOperation};
+use locklab_contract::system::*;
+use locklab_locks_redis::common::message::{RedisCommand, RedisMessage, RedisRequest, RedisValue};
 use locklab_protocols::locks::ttl::Ttl;
-use locklab_protocols::redis::message::{RedisCommand, RedisMessage, RedisRequest, RedisValue};
-use locklab_protocols::storage::{Request, StorageOperation};
-use locklab_protocols::storage::{StorageDisk, StorageMessage};
-use locklab_protocols::system::*;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
@@ -130,7 +128,7 @@ fn the_storage_shows_what_was_written() {
     assert_eq!((resource.version, resource.newest), (Version(1), Token(5)));
     let written = effects.iter().filter(|effect| {
         let Effect::Notify(event) = effect else { return false };
-        matches!(event, locklab_protocols::contract::Event::Storage(StorageEvent::Written { .. }))
+        matches!(event, locklab_contract::contract::Event::Storage(StorageEvent::Written { .. }))
     });
     assert_eq!(written.count(), 1);
 }

@@ -9,9 +9,9 @@ use crate::commands::Command;
 use crate::output;
 use clap::{CommandFactory, FromArgMatches, Parser};
 use locklab_formats::exit::Exit;
-use locklab_formats::terminal::Terminal;
-use locklab_formats::visible::visible;
 use locklab_scenarios::program;
+use locklab_text::terminal::Terminal;
+use locklab_text::visible::visible;
 use std::ffi::OsString;
 
 /// Test distributed locks under injected faults and report which guarantees are violated
@@ -26,8 +26,8 @@ const EXIT_CODES: &str = "Exit codes:
   0    All results are as expected
   1    A promised or required guarantee was violated, or an expected violation was not found
   2    Invalid usage or input, or an output cannot be written
-  3    No failure, but the test was inconclusive: a verdict is unknown, or a scenario exercised no
-       guarantee or missed its goal
+  3    No failure, but the test was inconclusive: a verdict is unknown, or something that was
+       asked for was not done
   130  Interrupted by Ctrl-C, SIGTERM or SIGHUP
   141  No failure, but the output pipe was closed early";
 

@@ -12,7 +12,7 @@ mod examples;
 mod explore;
 mod gate;
 #[cfg(unix)]
-mod interactive;
+pub(crate) mod janitor;
 mod judge;
 mod lease;
 mod list;
@@ -32,16 +32,14 @@ mod shrink;
 #[cfg(unix)]
 mod test;
 mod trial;
-#[cfg(unix)]
-mod validate;
 
 use crate::error::CliError;
 use crate::options::replay::ReplayOptions;
 use clap::Subcommand;
 use locklab_formats::exit::Exit;
-use locklab_formats::terminal::Terminal;
 #[cfg(unix)]
 use locklab_scenarios::program;
+use locklab_text::terminal::Terminal;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
@@ -64,10 +62,10 @@ pub(crate) enum Command {
     #[command(after_help = examples::REPLAY)]
     Replay(ReplayOptions),
     /// Shrink a saved failure to a minimal example
-    #[command(after_help = examples::SHRINK, hide = true)]
+    #[command(after_help = examples::SHRINK)]
     Shrink(shrink::Shrink),
     /// Measure how much of each fault a lock tolerates, compared with what it promises
-    #[command(after_help = examples::ENVELOPE, hide = true)]
+    #[command(after_help = examples::ENVELOPE)]
     Envelope(envelope::Envelope),
     /// Choose a lease duration, from its pause limit and its takeover time
     #[command(after_help = examples::LEASE)]
@@ -78,9 +76,8 @@ pub(crate) enum Command {
     /// Fail CI if results are worse than a saved baseline
     #[command(after_help = examples::GATE)]
     Gate(gate::Gate),
-    /// Run mutation tests: insert known bugs into the built-in locks, and check that the tests
-    /// catch them
-    #[command(after_help = examples::MUTANTS, hide = true)]
+    /// Insert known bugs into locks, and check that the tests catch them
+    #[command(after_help = examples::MUTANTS)]
     Mutants(mutants::Mutants),
     /// Run one mutation trial (internal)
     #[command(hide = true)]
@@ -96,7 +93,7 @@ pub(crate) enum Command {
     Explore(explore::Explore),
     /// Run a built-in lock as local processes, with real sockets, files and signals
     #[cfg(unix)]
-    #[command(after_help = examples::LIVE, hide = true)]
+    #[command(after_help = examples::LIVE)]
     Live(Box<live::Live>),
     /// Find bugs in your application or lock library, on its real servers; start here
     #[cfg(unix)]
@@ -110,21 +107,9 @@ pub(crate) enum Command {
     #[cfg(unix)]
     #[command(after_help = examples::ADAPTER)]
     Adapter(adapter::AdapterCommand),
-    /// Compare product profiles with the real libraries and servers
-    #[cfg(unix)]
-    #[command(after_help = examples::VALIDATE, hide = true)]
-    Validate(validate::Validate),
     /// Check a log of lock operations for two holders (CSV, JSON, Jepsen or Porcupine)
     #[command(after_help = examples::JUDGE)]
     Judge(judge::Judge),
-    /// Run one server of a built-in lock locally, for experiments
-    #[cfg(unix)]
-    #[command(after_help = examples::SERVE, hide = true)]
-    Serve(interactive::Serve),
-    /// Connect interactively to servers started with `serve`
-    #[cfg(unix)]
-    #[command(after_help = examples::CLIENT, hide = true)]
-    Client(interactive::Client),
     /// Run one node of a live run (internal)
     #[cfg(unix)]
     #[command(hide = true)]
@@ -132,13 +117,10 @@ pub(crate) enum Command {
     /// Remove the working directory of a live run after it exits (internal)
     #[cfg(unix)]
     #[command(hide = true)]
-    LiveJanitor {
-        /// Directory to remove
-        folder: std::path::PathBuf,
-    },
+    LiveJanitor(janitor::Janitor),
     /// Record HTTP requests for the test of an application (internal)
     #[cfg(unix)]
-    #[command(hide = true, name = locklab_scenarios::real::application_test::ENDPOINT_COMMAND)]
+    #[command(hide = true, name = locklab_real::application_test::ENDPOINT_COMMAND)]
     RecordRequests {
         /// Port on the loopback address
         port: u16,
@@ -192,21 +174,13 @@ impl Command {
             Self::Real(real) => real.run(terminal),
             #[cfg(unix)]
             Self::Adapter(adapter) => adapter.run(terminal),
-            #[cfg(unix)]
-            Self::Validate(validate) => validate.run(terminal),
             Self::Judge(judge) => judge.run(terminal),
             #[cfg(unix)]
-            Self::Serve(serve) => serve.run(),
-            #[cfg(unix)]
-            Self::Client(client) => client.run(),
-            #[cfg(unix)]
-            Self::LiveNode => locklab_scenarios::live::node_main(program::locks())
+            Self::LiveNode => locklab_live::node_main(program::locks())
                 .map(|()| Exit::Fine)
                 .map_err(CliError::asked),
             #[cfg(unix)]
-            Self::LiveJanitor { folder } => locklab_scenarios::live::janitor(&folder)
-                .map(|()| Exit::Fine)
-                .map_err(|error| CliError::File(format!("cannot remove the directory: {error}"))),
+            Self::LiveJanitor(janitor) => janitor.run(),
             #[cfg(unix)]
             Self::RecordRequests { port, reply } => test::endpoint::serve(port, &reply),
             #[cfg(unix)]

@@ -1,16 +1,15 @@
 //! Command line errors.
 
 use crate::file_kinds;
-use locklab_formats::visible::visible_path;
 use locklab_scenarios::program;
 use locklab_scenarios::scenario::ScenarioError;
-use std::fmt;
-use std::io;
+use locklab_text::visible::visible_path;
 use std::path::Path;
+use std::{fmt, io};
 
 /// An error that keeps the command from doing its work.
 #[derive(Debug)]
-pub(crate) enum CliError {
+pub enum CliError {
     /// The request is invalid, or names something that does not exist.
     Asked(String),
     /// A scenario file is wrong.
@@ -21,12 +20,12 @@ pub(crate) enum CliError {
 
 impl CliError {
     /// Creates an error for an invalid request.
-    pub(crate) fn asked(why: impl fmt::Display) -> Self {
+    pub fn asked(why: impl fmt::Display) -> Self {
         Self::Asked(why.to_string())
     }
 
     /// Creates an error for a file of the wrong kind.
-    pub(crate) fn unfit(what: &str, path: &Path, why: &dyn fmt::Display) -> Self {
+    pub fn unfit(what: &str, path: &Path, why: &dyn fmt::Display) -> Self {
         let why =
             file_kinds::mismatch(what, path).unwrap_or_else(|| without_types(&why.to_string()));
         let mut message = format!("`{}` is not {what}: {why}", visible_path(path));
@@ -37,7 +36,7 @@ impl CliError {
     }
 
     /// A file cannot be written.
-    pub(crate) fn unwritable(path: &Path, error: &io::Error) -> Self {
+    pub fn unwritable(path: &Path, error: &io::Error) -> Self {
         let is_missing = |parent: &&Path| !parent.as_os_str().is_empty() && !parent.exists();
         let why = match path.parent().filter(is_missing) {
             Some(parent) if error.kind() == io::ErrorKind::NotFound => {

@@ -1,6 +1,6 @@
 //! The kinds of JSON file that commands read, for errors about a file of the wrong kind.
 
-use locklab_scenarios::input::read_input;
+use locklab_scenarios::input::read_text;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
@@ -44,11 +44,11 @@ pub(crate) fn is_own(path: &Path) -> bool {
 pub(crate) fn mismatch(wanted: &str, path: &Path) -> Option<String> {
     written_by(wanted)?;
     // A pipe cannot be read a second time.
-    let bytes = path.is_file().then(|| read_input(path).ok())??;
-    if bytes.trim_ascii().is_empty() {
+    let text = path.is_file().then(|| read_text(path).ok())??;
+    if text.trim_ascii().is_empty() {
         return Some("it is empty".to_owned());
     }
-    let schema = schema_of(&bytes)?;
+    let schema = schema_of(text.as_bytes())?;
     let (schema, _version) = schema.strip_prefix("locklab/")?.split_once('/')?;
     let (_, name, _) = KINDS.iter().find(|(known, name, _)| *known == schema && *name != wanted)?;
     Some(match schema {

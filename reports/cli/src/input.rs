@@ -5,9 +5,9 @@ pub(crate) mod saved_test;
 use crate::error::CliError;
 use crate::file_kinds;
 use crate::output::{self, is_pipe};
-use locklab_formats::outcomes::SearchedReport;
-use locklab_formats::visible::visible_path;
-use locklab_scenarios::input::{MAX_INPUT_BYTES, read_at_most};
+use locklab_formats::report::Report;
+use locklab_scenarios::input::{MAX_INPUT_BYTES, MalformedText, decode, read_bytes, toml_content};
+use locklab_text::visible::visible_path;
 use std::io::ErrorKind;
 use std::path::Path;
 
@@ -15,23 +15,31 @@ use std::path::Path;
 ///
 /// A file that Locklab wrote may have any size: reports and baselines grow with their runs, and the
 /// command that wrote one also held it in memory.
-pub(crate) fn read_text(path: &Path) -> Result<String, CliError> {
+pub fn read_text(path: &Path) -> Result<String, CliError> {
     let max_bytes = match path.metadata() {
         Ok(data) if data.len() > MAX_INPUT_BYTES && file_kinds::is_own(path) => data.len(),
         _ => MAX_INPUT_BYTES,
     };
-    String::from_utf8(read_file(path, max_bytes)?)
-        .map_err(|_| CliError::File(format!("`{}`: not a text file", visible_path(path))))
+    decode(&read_file(path, max_bytes)?, str::to_owned).map_err(|why| malformed(path, &why))
 }
 
-/// The content of an input file, with UTF-16 converted to UTF-8.
+/// The text of a TOML file.
+pub fn read_toml(path: &Path) -> Result<String, CliError> {
+    decode(&read_file(path, MAX_INPUT_BYTES)?, toml_content).map_err(|why| malformed(path, &why))
+}
+
+fn malformed(path: &Path, why: &MalformedText) -> CliError {
+    CliError::File(format!("cannot read `{}`: {why}", visible_path(path)))
+}
+
+/// The bytes of an input file.
 pub(crate) fn read_file(path: &Path, max_bytes: u64) -> Result<Vec<u8>, CliError> {
     output::reads(path)?;
     let name = visible_path(path);
     if is_pipe(path) {
         output::tell(&format!("`{name}` is a pipe: waiting for a writer"));
     }
-    read_at_most(path, max_bytes).map_err(|error| {
+    read_bytes(path, max_bytes).map_err(|error| {
         let help = match error.kind() == ErrorKind::FileTooLarge && is_pipe(path) {
             true => "\n  help: if Locklab wrote this text, save it to a file and pass that",
             false => "",
@@ -41,6 +49,6 @@ pub(crate) fn read_file(path: &Path, max_bytes: u64) -> Result<Vec<u8>, CliError
 }
 
 /// The report in the text of a file.
-pub(crate) fn parse_report(path: &Path, text: &str) -> Result<SearchedReport, CliError> {
-    SearchedReport::from_json(text).map_err(|why| CliError::unfit("a report", path, &why))
+pub(crate) fn parse_report(path: &Path, text: &str) -> Result<Report, CliError> {
+    Report::from_json(text).map_err(|why| CliError::unfit("a report", path, &why))
 }

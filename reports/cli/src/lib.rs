@@ -4,41 +4,45 @@
 //! exit codes.
 //!
 //! Each of these modules imports only those after it: `arguments`, `commands`, `runs`, `options`,
-//! `input`, `stop`, `output`, `error` and `file_kinds`.
+//! `input`, `stop`, `output`, `ignored`, `error` and `file_kinds`.
 
 #![cfg_attr(not(unix), expect(dead_code, reason = "only the commands for Unix use some items"))]
 
 mod arguments;
 mod commands;
-mod error;
+pub mod error;
 mod file_kinds;
-mod input;
-mod options;
-mod output;
+mod history;
+mod ignored;
+pub mod input;
+pub mod options;
+pub mod output;
 mod runs;
-mod stop;
+pub mod stop;
 
-pub use locklab_formats::exit::Exit;
+#[cfg(unix)]
+pub use commands::janitor::Janitor;
 
 use error::CliError;
-use locklab_formats::terminal::Terminal;
+use locklab_formats::exit::Exit;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::Registry;
+use locklab_text::terminal::Terminal;
 use std::process::ExitCode;
-
-/// The `locklab` command: parses the arguments and runs the command.
-pub fn main() -> ExitCode {
-    main_with(Registry::shelf())
-}
 
 /// Runs Locklab's commands with these locks. Call it from the `main` of your own binary.
 pub fn main_with(locks: Registry) -> ExitCode {
     program::knows(locks);
-    let exit = run().unwrap_or_else(|error| {
+    exit_code(run())
+}
+
+/// Prints a command's error, if it has one, and returns the exit code of the process.
+pub fn exit_code(result: Result<Exit, CliError>) -> ExitCode {
+    let exit = result.unwrap_or_else(|error| {
         output::print_error(&error);
         Exit::BadInput
     });
-    output::exit(exit).into()
+    output::exit(exit.unless(&ignored::gaps())).into()
 }
 
 fn run() -> Result<Exit, CliError> {

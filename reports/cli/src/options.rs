@@ -1,10 +1,10 @@
 //! The options that several commands share, and the locks and scenarios that they select.
 
-pub(crate) mod adapter;
+pub mod adapter;
 pub(crate) mod deployment;
 pub(crate) mod jobs;
 pub(crate) mod join;
-pub(crate) mod named;
+pub mod named;
 pub(crate) mod overrides;
 pub(crate) mod replay;
 pub(crate) mod require;

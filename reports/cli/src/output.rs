@@ -5,6 +5,7 @@
 
 mod claims;
 mod file;
+mod finding;
 mod folder;
 mod format;
 pub(crate) mod progress;
@@ -13,7 +14,9 @@ mod text;
 mod unfinished;
 
 pub(crate) use claims::reads;
-pub(crate) use file::{Output, is_pipe};
+pub use file::Output;
+pub(crate) use file::is_pipe;
+pub(crate) use finding::FindingDirectory;
 pub(crate) use folder::{folder_at, write_folder};
 pub(crate) use format::Format;
 pub(crate) use text::{baseline_changes, heading, story_line};
@@ -21,16 +24,19 @@ pub(crate) use unfinished::exit_interrupted;
 
 use crate::error::CliError;
 use locklab_formats::exit::Exit;
-use locklab_formats::terminal::{Terminal, is_watched};
-use locklab_formats::visible::visible_page;
 #[cfg(unix)]
-use locklab_scenarios::real::secrets::mask;
+use locklab_real::secrets::mask_report as mask;
+use locklab_text::terminal::{Terminal, is_watched};
+use locklab_text::visible::visible_page;
 use std::io::{self, ErrorKind, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 /// True once the reader has closed an output pipe.
 static UNREAD: AtomicBool = AtomicBool::new(false);
+
+/// True once the user has asked the command to stop, so that its results are partial.
+pub(crate) static INTERRUPTED: AtomicBool = AtomicBool::new(false);
 
 /// The errors of outputs that could not be written.
 static LOST: Mutex<Vec<String>> = Mutex::new(Vec::new());
@@ -39,7 +45,7 @@ static LOST: Mutex<Vec<String>> = Mutex::new(Vec::new());
 ///
 /// If the pipe is closed, as by `| head`, the command continues because it may have files to write.
 /// Unless it fails, it then exits with 141, as after SIGPIPE.
-pub(crate) fn print(text: &str) {
+pub fn print(text: &str) {
     let mut out = io::stdout();
     #[cfg(unix)]
     let text = &*mask(text);
@@ -56,7 +62,7 @@ pub(crate) fn print(text: &str) {
 /// Prints a message on standard error, and ignores a failure to do so.
 ///
 /// Further lines are indented, so that text from a file cannot pass for a separate message.
-pub(crate) fn tell(text: &str) {
+pub fn tell(text: &str) {
     #[cfg(unix)]
     let text = &*mask(text);
     let text = visible_page(text, false);
@@ -69,7 +75,7 @@ pub(crate) fn tell(text: &str) {
 }
 
 /// Prints a note on standard error, unless `quiet`.
-pub(crate) fn note(quiet: bool, text: &str) {
+pub fn note(quiet: bool, text: &str) {
     if !quiet {
         tell(text);
     }
@@ -95,10 +101,13 @@ pub(crate) fn lost(error: &CliError) {
     }
 }
 
-/// Removes a directory that a later output has replaced, unless that may not have been written.
+/// Removes a directory that a later output has replaced, unless that may not have been written, or
+/// the user has changed this one.
 #[cfg(unix)]
 pub(crate) fn remove_superseded(directory: &std::path::Path) {
-    if LOST.lock().unwrap_or_else(PoisonError::into_inner).is_empty() {
+    if LOST.lock().unwrap_or_else(PoisonError::into_inner).is_empty()
+        && finding::is_unchanged(directory)
+    {
         let _only_redundant = std::fs::remove_dir_all(directory);
     }
 }

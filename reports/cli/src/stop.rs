@@ -2,7 +2,7 @@
 
 use crate::error::CliError;
 use crate::output;
-use locklab_scenarios::sim::{resume_runs, stop_all_runs};
+use locklab_sim::{resume_runs, stop_all_runs};
 use std::io::{self, IsTerminal};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,7 +16,7 @@ const STOPPED: &str =
     "stopping and printing partial results; press Ctrl-C again to exit immediately";
 
 /// Sets `stop` on SIGINT, SIGTERM or SIGHUP. A second signal ends the process immediately.
-pub(crate) fn on_ctrl_c(stop: &Arc<AtomicBool>) -> Result<(), CliError> {
+pub fn on_ctrl_c(stop: &Arc<AtomicBool>) -> Result<(), CliError> {
     let stop = Arc::clone(stop);
     at_first_request(STOPPING, move || stop.store(true, Ordering::Relaxed))
 }
@@ -25,7 +25,7 @@ pub(crate) fn on_ctrl_c(stop: &Arc<AtomicBool>) -> Result<(), CliError> {
 static ARE_MADE: Mutex<bool> = Mutex::new(false);
 
 /// Like [`on_ctrl_c`], but also aborts the current runs, which may take hours.
-pub(crate) fn stop_runs_on_ctrl_c(stop: &Arc<AtomicBool>) -> Result<(), CliError> {
+pub fn stop_runs_on_ctrl_c(stop: &Arc<AtomicBool>) -> Result<(), CliError> {
     let stop = Arc::clone(stop);
     at_first_request(STOPPED, move || {
         stop.store(true, Ordering::Relaxed);
@@ -57,6 +57,7 @@ fn at_first_request(
         if asked.swap(true, Ordering::Relaxed) {
             output::exit_interrupted();
         }
+        output::INTERRUPTED.store(true, Ordering::Relaxed);
         stop();
         if io::stderr().is_terminal() {
             // End the progress line first.

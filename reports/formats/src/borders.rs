@@ -4,15 +4,15 @@
 //! what the lock claims to tolerate.
 
 use crate::exit::Exit;
-use crate::terminal::{Terminal, TextStyle};
+use locklab_contract::model::TICK;
 use locklab_models::StoryStep;
 use locklab_models::timed::Violation;
 use locklab_models::timed::border::{BorderCell, BorderSide, LeaseBorder};
-use locklab_protocols::model::TICK;
+use locklab_text::terminal::{Terminal, TextStyle};
 use serde::Serialize;
 
 /// The name and the version of the format.
-pub const SCHEMA: &str = "locklab/border/1";
+pub(crate) const SCHEMA: &str = "locklab/border/1";
 
 /// The borders of some locks.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]

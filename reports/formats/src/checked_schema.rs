@@ -35,10 +35,8 @@ impl CheckedSchema {
 #[cfg(unix)]
 #[test]
 fn the_schema_that_is_checked_in_is_that_of_the_line_protocol() {
-    let schema = CheckedSchema::of(
-        "schema/adapter-1.json",
-        &locklab_scenarios::real::line_protocol::schema(),
-    );
+    let schema =
+        CheckedSchema::of("schema/adapter-1.json", &locklab_driver::line_protocol::schema());
     let fits = |line: &str| schema.fits(&serde_json::from_str(line).expect("JSON"));
     assert!(fits(r#"{"id":2,"op":"acquire","lock":"L1","wait_ms":2000}"#));
     assert!(fits(r#"{"id":2,"result":"granted","token":7}"#));
@@ -50,7 +48,7 @@ fn the_schema_that_is_checked_in_is_that_of_the_line_protocol() {
 #[cfg(unix)]
 #[test]
 fn the_manual_matches_version_2_of_the_line_protocol() {
-    use locklab_scenarios::real::line_protocol::v2;
+    use locklab_driver::line_protocol::v2;
     let schema = CheckedSchema::of("schema/adapter-2.json", &v2::schema());
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/line-protocol.md");
     let page = std::fs::read_to_string(page).expect("the manual page");

@@ -15,30 +15,29 @@ mod read;
 pub(crate) mod sample;
 mod table;
 mod theorem;
-mod wording;
+pub(crate) mod upgrade;
 mod words;
 
 pub use page::page;
-pub use read::ModelReportError;
 pub use table::FencingTable;
 pub use theorem::THEOREM;
 
 use crate::exit::Exit;
-use crate::terminal::many;
+use locklab_contract::contract::Guarantee;
+use locklab_core::spec::ViolationCause;
 use locklab_models::{CheckOutcome, LandmarkResult, ModelCheck, WalkReport, WalkViolation};
-use locklab_protocols::contract::Guarantee;
-use locklab_protocols::panics::is_panic;
+use locklab_text::terminal::many;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use words::{Wording, moves_in};
 
 pub(crate) use command::Commands;
 pub(crate) use read::sound;
-pub(crate) use wording::current_wording;
-pub use words::{moves, moves_with_permits};
+pub(crate) use words::moves;
+pub use words::moves_with_permits;
 
 /// The name and the version of the format.
-pub const SCHEMA: &str = "locklab/check/1";
+pub(crate) const SCHEMA: &str = "locklab/check/1";
 
 /// The results of all checks.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -118,7 +117,7 @@ pub struct CheckedGuarantee {
     /// Events that the bounds excluded, and that would have exercised it further.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub untried: Vec<String>,
-    /// The monitor's reason why it was violated or not exercised.
+    /// Why it was violated or not exercised, or why the search failed.
     pub reason: Option<String>,
     /// The steps of a counterexample.
     pub story: Vec<String>,
@@ -151,7 +150,7 @@ impl CheckedGuarantee {
         wording: Wording,
     ) -> Self {
         let has_panicked =
-            matches!(finding, CheckOutcome::Broken { reason, .. } if is_panic(reason));
+            matches!(finding, CheckOutcome::Broken { cause: ViolationCause::Panic, .. });
         let expected = if breaks.contains(&guarantee) && !has_panicked {
             CheckVerdict::Broken
         } else {
@@ -172,6 +171,9 @@ impl CheckedGuarantee {
             },
             CheckOutcome::NotExercised { reason } => {
                 Self { reason: Some(reason.clone()), ..quiet(CheckVerdict::NotExercised) }
+            }
+            CheckOutcome::Failed { reason } => {
+                Self { reason: Some(reason.clone()), ..quiet(CheckVerdict::Unknown) }
             }
             CheckOutcome::Stopped => quiet(CheckVerdict::Unknown),
             CheckOutcome::Broken { reason, story, .. } => Self {
@@ -204,10 +206,9 @@ fn bounds(subject: &dyn ModelCheck) -> String {
 
 impl CheckedConfiguration {
     /// Records the violation that random walks found, if any. Its states are the steps of the walks.
-    #[doc(hidden)]
     pub fn of_walk(subject: &dyn ModelCheck, walked: &WalkReport) -> Option<Self> {
-        let WalkViolation { guarantee, reason, story, .. } = walked.broken.clone()?;
-        let outcome = CheckOutcome::Broken { reason, story, route: Vec::new() };
+        let WalkViolation { guarantee, reason, cause, story, .. } = walked.broken.clone()?;
+        let outcome = CheckOutcome::Broken { reason, cause, story, route: Vec::new() };
         let wording = Wording::of(subject);
         Some(Self {
             protocol: subject.protocol().to_owned(),
@@ -223,7 +224,6 @@ impl CheckedConfiguration {
     }
 
     /// The names of the guarantees that are violated although they should hold.
-    #[doc(hidden)]
     pub fn unexpected_violations(&self) -> impl Iterator<Item = &str> {
         let broken = self.guarantees.iter().filter(|it| it.verdict == CheckVerdict::Broken);
         broken.filter(|it| it.expected != CheckVerdict::Broken).map(|it| it.guarantee.as_str())
@@ -243,7 +243,8 @@ impl CheckedConfiguration {
                 .map(|(bound, moves)| BoundHits { bound: bound.name().to_owned(), moves: *moves })
                 .collect(),
             states: count(report.unique),
-            generated: count(report.generated),
+            // The initial state is not generated, and may be the only one.
+            generated: count(report.generated.max(1)),
             guarantees: guarantees
                 .map(|(guarantee, finding)| {
                     CheckedGuarantee::of(*guarantee, finding, subject.breaks(), wording)
@@ -255,12 +256,12 @@ impl CheckedConfiguration {
     }
 
     /// The name of the configuration where scenarios are named.
-    pub fn scenario(&self) -> String {
+    pub(crate) fn scenario(&self) -> String {
         format!("model: {}", self.about)
     }
 
     /// The states that the search was to come by and did not; empty if it looked.
-    pub fn unseen(&self) -> String {
+    pub(crate) fn unseen(&self) -> String {
         let goals = self.missed.iter().map(|goal| format!("goal {goal}"));
         let landmarks = self.landmarks.iter().filter(|landmark| !landmark.found);
         let all: Vec<String> = goals.chain(landmarks.map(|one| one.name.clone())).collect();
@@ -268,7 +269,7 @@ impl CheckedConfiguration {
     }
 
     /// Returns true if the search came by everything that it was to come by.
-    pub fn looked(&self) -> bool {
+    pub(crate) fn looked(&self) -> bool {
         self.missed.is_empty() && self.landmarks.iter().all(|landmark| landmark.found)
     }
 
@@ -305,7 +306,7 @@ impl ModelReport {
 }
 
 /// The summary of some checks, in one line.
-pub fn summary(checks: &[CheckedConfiguration]) -> String {
+pub(crate) fn summary(checks: &[CheckedConfiguration]) -> String {
     let states = checks.iter().fold(0_u64, |sum, check| sum.saturating_add(check.states));
     let wrong = checks.iter().filter(|check| check.exit() != Exit::Fine).count();
     let outcome = match wrong {
@@ -344,8 +345,12 @@ mod tests {
 
     #[test]
     fn a_break_that_nobody_knows_and_a_known_one_that_is_gone_are_both_wrong() {
-        let broken =
-            CheckOutcome::Broken { reason: "so".to_owned(), story: Vec::new(), route: Vec::new() };
+        let broken = CheckOutcome::Broken {
+            reason: "so".to_owned(),
+            cause: ViolationCause::Check,
+            story: Vec::new(),
+            route: Vec::new(),
+        };
         let known = [Guarantee::TokenOrder];
         assert_eq!(checked(&broken, &known).exit(), Exit::Fine);
         assert_eq!(checked(&broken, &[]).exit(), Exit::Broken);
@@ -355,9 +360,8 @@ mod tests {
 
     #[test]
     fn a_panic_is_never_the_expected_violation() {
-        let panic = locklab_protocols::panics::catch(|| panic!("no")).unwrap_err();
-        let reason = panic.reason(locklab_protocols::id::NodeId::Storage);
-        let broken = CheckOutcome::Broken { reason, story: Vec::new(), route: Vec::new() };
+        let (reason, cause) = ("no".to_owned(), ViolationCause::Panic);
+        let broken = CheckOutcome::Broken { reason, cause, story: Vec::new(), route: Vec::new() };
         assert_eq!(checked(&broken, &[Guarantee::TokenOrder]).exit(), Exit::Broken);
     }
 
@@ -385,6 +389,11 @@ mod tests {
     #[test]
     fn what_stopped_or_did_not_look_is_unknown() {
         assert_eq!(checked(&CheckOutcome::Stopped, &[]).exit(), Exit::Undecided);
+        let failed = checked(&CheckOutcome::Failed { reason: "no prelude".to_owned() }, &[]);
+        assert_eq!(failed.exit(), Exit::Undecided);
+        assert_eq!(failed.says(&failed.guarantees[0]), "unknown: no prelude");
+        let stored = ModelReport { checks: vec![failed], ..ModelReport::default() };
+        assert_eq!(ModelReport::from_json(&stored.to_json()), Ok(stored));
         let mut blind = checked(&EXHAUSTED, &[]);
         blind.missed.push("granted".to_owned());
         assert_eq!(blind.exit(), Exit::Undecided);

@@ -20,8 +20,8 @@ mod narrow;
 mod tests;
 
 use locklab_scenarios::recorded_run::RecordedRun;
-use locklab_scenarios::sim::outcome::{TraceEntry, TraceEvent};
 use locklab_scenarios::story::StoryLine;
+use locklab_sim::outcome::{TraceEntry, TraceEvent};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -181,7 +181,7 @@ impl Diagram {
 
     /// The part of a run that a reader wants to see, [narrowed](Self::narrowed), in a bounded amount
     /// of memory.
-    pub fn in_short(run: &dyn RecordedRun, story: &[StoryLine]) -> Self {
+    pub(crate) fn in_short(run: &dyn RecordedRun, story: &[StoryLine]) -> Self {
         let whole = if run.is_kept() {
             let sent = narrow::times_of_sending(run, story);
             Self::built(run, story, None, &|event| match event.what {
@@ -207,10 +207,10 @@ impl Diagram {
         moments: Option<moments::Moments>,
         matters: &dyn Fn(&TraceEntry) -> bool,
     ) -> Self {
-        let mut builder = builder::DiagramBuilder::new(&run.outcome().bites, moments);
-        run.hear(&mut |event| {
+        let mut builder = builder::DiagramBuilder::new(&run.outcome().hits, moments);
+        run.for_each_event(&mut |event| {
             if matters(event) {
-                builder.hear(event.at, &event.what);
+                builder.observe(event.at, &event.what);
             }
         });
         builder.finish(run.outcome().end, story.len())

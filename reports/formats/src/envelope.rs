@@ -10,13 +10,13 @@ mod lease;
 mod state;
 
 pub use chart::chart;
-pub use lease::{LeaseReport, LeaseRow, LeaseTime, time};
-pub use state::{EnvelopeState, EnvelopeStateError, ProbeKey};
+pub use lease::LeaseReport;
+pub use state::{EnvelopeState, ProbeKey};
 
-use crate::ReplayCommands;
-use locklab_protocols::contract::{Guarantee, Span};
-use locklab_scenarios::envelope::{AmountUnit, FaultBorder, Measure, PromiseExtent, ScalableFault};
-use locklab_scenarios::limits::SHORT_JOB;
+use locklab_contract::contract::{Guarantee, Span};
+use locklab_limits::envelope::{AmountUnit, FaultBorder, Measure, PromiseExtent, ScalableFault};
+use locklab_limits::limits::SHORT_JOB;
+use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::story::span;
 use serde::{Deserialize, Serialize};
 
@@ -78,7 +78,7 @@ pub struct EnvelopeRow {
     pub promised: Option<u64>,
     /// The result at the user's own magnitude; omitted if none was given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub yours: Option<OwnAmount>,
+    pub yours: Option<OverrideAmount>,
     /// The command that replays the first violation.
     pub replay: Option<String>,
 }
@@ -86,7 +86,7 @@ pub struct EnvelopeRow {
 /// The result at the magnitude that the user expects.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct OwnAmount {
+pub struct OverrideAmount {
     /// The magnitude.
     pub amount: u64,
     /// Whether the lock tolerated it; null if it was not exercised.
@@ -96,8 +96,11 @@ pub struct OwnAmount {
 impl EnvelopeRow {
     /// Returns the row for a threshold and its promise. `most` is the largest magnitude tried.
     pub fn of(
-        (over, measure, protocol): (ScalableFault, Measure, &str),
-        (border, most): (&FaultBorder, u64),
+        over: ScalableFault,
+        measure: Measure,
+        protocol: &str,
+        border: &FaultBorder,
+        most: u64,
         promised: &PromiseExtent,
         calls: &ReplayCommands,
     ) -> Self {
@@ -139,12 +142,12 @@ impl EnvelopeRow {
     }
 
     /// Returns the promised limit, if the guarantee was exercised at all.
-    pub fn promise_in_sight(&self) -> Option<u64> {
+    pub(crate) fn promise_in_sight(&self) -> Option<u64> {
         self.promised.filter(|_| self.tolerates.is_some() || self.breaks_at.is_some())
     }
 
     /// Describes the result, given the number of seeds per magnitude.
-    pub fn told(&self, seeds: u64) -> String {
+    pub(crate) fn told(&self, seeds: u64) -> String {
         let amount = |amount: u64| match self.fault() {
             Some(over) => over.amount(amount),
             None => format!("{amount} {}", self.unit),
@@ -198,12 +201,12 @@ impl EnvelopeRow {
 
 impl EnvelopeReport {
     /// Returns the rows, grouped by fault and by guarantee or metric.
-    pub fn charts(&self) -> impl Iterator<Item = &[EnvelopeRow]> {
+    pub(crate) fn charts(&self) -> impl Iterator<Item = &[EnvelopeRow]> {
         self.rows.chunk_by(|one, other| (&one.over, &one.measure) == (&other.over, &other.measure))
     }
 
     /// States the defaults that a chart assumes: the length of jobs, and fencing.
-    pub fn conditions(&self, row: &EnvelopeRow) -> Option<String> {
+    pub(crate) fn conditions(&self, row: &EnvelopeRow) -> Option<String> {
         let fault = row.fault()?;
         let Span { shortest, longest } = fault.scenario(0).workload.hold;
         let hold = if fault == ScalableFault::Pause {
@@ -224,7 +227,7 @@ impl EnvelopeReport {
     }
 
     /// States how much is missing after an interruption.
-    pub fn progress(&self) -> Option<String> {
+    pub(crate) fn progress(&self) -> Option<String> {
         let (missing, found) = (self.missing?, self.rows.len());
         Some(format!("PARTIAL: interrupted after {found} of {} thresholds.", found + missing))
     }

@@ -1,6 +1,6 @@
 //! Escapes untrusted text for Markdown.
 
-use crate::visible::visible;
+use locklab_text::visible::visible;
 use std::fmt::Write;
 
 /// A mark without a width. GitHub and GitLab look for mentions, numbers and addresses in what a page
@@ -8,7 +8,7 @@ use std::fmt::Write;
 const NOTHING: &str = "&#8203;";
 
 /// A text as Markdown that shows it, on one line, and is nothing else: no markup, no mention, no link.
-pub(crate) fn escaped(text: &str) -> String {
+pub fn escaped(text: &str) -> String {
     let text = visible(text);
     let mut escaped = String::new();
     let mut rest = text.chars().peekable();

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 pub enum Exit {
     /// 0: all results are as promised and expected.
     Fine,
-    /// 3: the test was inconclusive: a verdict is unknown, or a scenario tested nothing.
+    /// 3: the test was inconclusive: a verdict is unknown, or something that was asked for was not done.
     Undecided,
     /// 141: standard output was closed early, as by `head`.
     Unread,

@@ -12,14 +12,13 @@ use crate::checks::moves;
 use crate::diagram::Diagram;
 use crate::html;
 use crate::report::ReportFailure;
+use locklab_contract::contract::Guarantee;
 use locklab_models::{ExploredStep, Explorer, StepKind};
-use locklab_protocols::contract::Guarantee;
-use locklab_scenarios::story::message_label;
-use locklab_scenarios::story::{self, StoryDetail};
+use locklab_scenarios::story::{self, StoryDetail, message_label};
 use serde_json::{Value, json};
 
 /// So many states are searched for a way to a break.
-const MOST_STATES: usize = 2_000_000;
+const MAX_STATES: usize = 2_000_000;
 
 /// Returns the program's answer to the page, as JSON: none to an address that leads nowhere.
 ///
@@ -35,7 +34,7 @@ pub fn answer(explorer: &Explorer, address: &str) -> Option<Value> {
         "break" => {
             let name = parts.next()?;
             let guarantee = Guarantee::ALL.into_iter().find(|known| known.name() == name)?;
-            Some(json!(explorer.way_to_break(guarantee, MOST_STATES)))
+            Some(json!(explorer.path_to_violation(guarantee, MAX_STATES)))
         }
         _ => None,
     }
@@ -48,7 +47,7 @@ fn state(explorer: &Explorer, choices: &[usize]) -> Option<Value> {
     story.iter_mut().for_each(|line| line.text = run::with_steps(&line.text));
     let told = ReportFailure {
         diagram: Some(Diagram::of(&run, &story)),
-        ..ReportFailure::of(&run, &story, ("", ""), String::new())
+        ..ReportFailure::of(&run, &story, "", "", String::new())
     };
     let nodes = found.nodes.iter().map(|(node, words)| json!([node.to_string(), words]));
     Some(json!({

@@ -10,47 +10,47 @@
 //!   of comparisons. A cost must also exceed its tolerance.
 //!
 //! Improvements, additions, and changes to promises or to a scenario's text are listed and pass.
-//! Noise is not listed.
+//! Noise is not listed. A difference that the runs are too few to decide makes the gate inconclusive.
+//!
+//! A known bug excuses only violations with its own cause, and not one that needs no fault.
 //!
 //! Runs of real processes cannot be repeated, so there the first violation of any safety guarantee
 //! is a regression, however rare it is.
 //!
 //! [`Baseline::of`] makes a baseline from a report, and [`GateVerdict`] holds the result.
 
-mod aliases;
 mod baseline;
 mod cells;
 mod change;
+mod comparable;
 mod evidence;
 mod findings;
 mod gated_measure;
 mod measures;
 mod models;
-mod syncs;
 mod test_reports;
 #[cfg(test)]
 mod tests;
+pub mod upgrade;
 mod verdict;
-mod version_1;
 
-pub use baseline::{Baseline, BaselineCell, BaselineModel, BaselinePair, BaselineScenario};
-pub use baseline::{BaselineError, SCHEMA};
+pub(crate) use baseline::SCHEMA;
+pub use baseline::{
+    Baseline, BaselineCell, BaselineModel, BaselinePair, BaselineScenario, BaselineSyncs,
+};
 pub use change::{BaselineChange, ChangeReason};
-#[doc(hidden)]
-pub use findings::{Finding, Findings};
+pub use comparable::{NotComparable, check_whole};
+pub use evidence::MAX_RUNS;
+pub use findings::{Excuse, Finding};
 pub use gated_measure::{BaselineMeasure, GatedMeasure, Tolerances};
-#[doc(hidden)]
-pub use syncs::Syncs;
 pub(crate) use test_reports::is_exercised;
-#[doc(hidden)]
-pub use test_reports::{TestGate, check_whole_test};
+pub use test_reports::{IncompleteTest, TestGate, check_whole_test};
 pub use verdict::GateVerdict;
 
-use crate::ReplayCommands;
 use crate::report::{CellAssessment, Report, ReportCell, ReportMeasures};
 use evidence::{Assessment, Difference};
-use locklab_protocols::contract::Guarantee;
-use locklab_protocols::text::UsageError;
+use locklab_contract::contract::Guarantee;
+use locklab_scenarios::replay_commands::ReplayCommands;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// One protocol in one scenario.
@@ -78,31 +78,28 @@ struct ComparedPair<'a> {
 /// # Errors
 ///
 /// Fails if the two are not comparable: their seeds differ, or the report is incomplete.
-pub fn changes(baseline: &Baseline, report: &Report) -> Result<Vec<BaselineChange>, UsageError> {
-    let Assessment { mut confirmed, unconfirmed } = assess(baseline, &Syncs::default(), report)?;
+pub fn changes(baseline: &Baseline, report: &Report) -> Result<Vec<BaselineChange>, NotComparable> {
+    let Assessment { mut confirmed, unconfirmed } = assess(baseline, report)?;
     confirmed.extend(unconfirmed.iter().filter_map(Difference::undecided));
     Ok(confirmed)
 }
 
 /// Returns the locks, each with a scenario, for which more runs might confirm a first regression.
-#[doc(hidden)]
 pub fn suspects(
     baseline: &Baseline,
-    syncs: &Syncs,
     report: &Report,
-) -> Result<BTreeSet<(String, String)>, UsageError> {
-    let Assessment { confirmed, unconfirmed } = assess(baseline, syncs, report)?;
+) -> Result<BTreeSet<(String, String)>, NotComparable> {
+    let Assessment { confirmed, unconfirmed } = assess(baseline, report)?;
     let pair = |change: BaselineChange| change.protocol.zip(change.scenario);
     let failed = confirmed.into_iter().filter(|it| it.why.is_regression()).filter_map(pair);
     let suspects = unconfirmed.into_iter().filter(Difference::is_suspect);
     Ok(&BTreeSet::from_iter(suspects.filter_map(|it| pair(it.change))) - &failed.collect())
 }
 
-fn assess(baseline: &Baseline, syncs: &Syncs, report: &Report) -> Result<Assessment, UsageError> {
-    fits(baseline, report)?;
-    let baseline = baseline.in_current_units();
-    let baseline = &*aliases::with_names_of(report, baseline);
-    let syncs = syncs.by_pair();
+fn assess(baseline: &Baseline, report: &Report) -> Result<Assessment, NotComparable> {
+    comparable::check(baseline, report)?;
+    let baseline = &upgrade::align(baseline.clone(), report);
+    let syncs = BTreeMap::from_iter(baseline.syncs.iter().map(|it| (it.key(), it.per_grant)));
     let index = ReportIndex::of(report);
     let mut calls = ReplayCommands::default();
     for scenario in &baseline.scenarios {
@@ -154,59 +151,21 @@ fn is_inapplicable(pair: &BaselinePair, report: &Report) -> bool {
         && not_run.any(|skipped| skipped.protocols.contains(&pair.protocol))
 }
 
-/// Checks that a report is complete. A shard or partial report can neither become a baseline nor be
-/// compared with one.
-#[doc(hidden)]
-pub fn check_whole(report: &Report) -> Result<(), String> {
-    if let Some(shard) = report.shard {
-        let (number, of) = (shard.number, shard.of);
-        return Err(format!(
-            "the report is only shard {number}/{of}; combine the shards with `merge` first"
-        ));
-    }
-    if let Some(partial) = report.partial {
-        return Err(format!(
-            "the report is incomplete: the comparison was interrupted after {} of {} runs",
-            partial.runs, partial.of_runs
-        ));
-    }
-    Ok(())
-}
-
-fn fits(baseline: &Baseline, report: &Report) -> Result<(), String> {
-    check_whole(report)?;
-    if baseline.processes != report.is_of_processes() {
-        let of = |processes| if processes { "real processes" } else { "the simulator" };
-        let (was, is) = (of(baseline.processes), of(!baseline.processes));
-        return Err(format!("the report comes from {is}, but the baseline from {was}"));
-    }
-    let (was, is) = (baseline.seeds, report.seeds);
-    if baseline.processes && was != is {
-        let (was, is) = (was.count, is.count);
-        return Err(format!(
-            "the report has {is} runs per lock and scenario, but the baseline has {was}"
-        ));
-    }
-    if was != is {
-        return Err(format!(
-            "the report uses {is}, but the baseline uses {was}; rerun with the baseline's seeds"
-        ));
-    }
-    Ok(())
-}
-
 /// Returns the changes to the version and to scenario definitions.
 fn of_definitions(baseline: &Baseline, report: &Report) -> Vec<BaselineChange> {
     let mut changes = Vec::new();
     if baseline.version != report.version {
         changes.push(BaselineChange::version(&baseline.version, &report.version));
     }
-    for scenario in &baseline.scenarios {
-        let now = report.scenarios.iter().find(|now| now.name == scenario.name);
-        if now.is_some_and(|now| now.hash != scenario.hash) {
-            changes.push(BaselineChange::scenario_text(&scenario.name));
-        }
+    let both = baseline
+        .scenarios
+        .iter()
+        .filter_map(|was| Some((was, report.scenarios.iter().find(|now| now.name == was.name)?)));
+    if both.clone().any(|(was, now)| !was.hash.is_comparable(&now.hash)) {
+        changes.push(BaselineChange::matched_by_name());
     }
+    let changed = both.filter(|(was, now)| was.hash.differs_from(&now.hash));
+    changes.extend(changed.map(|(was, _)| BaselineChange::scenario_text(&was.name)));
     changes
 }
 
@@ -217,14 +176,16 @@ impl ComparedPair<'_> {
             let is = cells.clone().find(|cell| cell.guarantee == guarantee.name());
             cells::differences(self, guarantee, is)
         });
-        let metrics = GatedMeasure::ALL.into_iter().filter(|_| !self.baseline.processes);
-        let costs = metrics.filter_map(|metric| measures::difference(self, metric));
-        verdicts.chain(costs).chain(measures::difference_in_syncs(self)).collect()
+        let metrics = self.was.measures.iter().map(|(metric, was)| (*metric, *was));
+        let metrics = metrics.filter(|_| !self.baseline.processes);
+        let metrics = metrics.chain(self.syncs.map(|was| (GatedMeasure::Syncs, was)));
+        let costs = metrics.filter_map(|(metric, was)| measures::difference(self, metric, was));
+        verdicts.chain(costs).collect()
     }
 
     /// The numbers of runs in the baseline and in the report.
     fn runs(&self) -> (u64, u64) {
-        (self.was.recorded_runs(self.baseline.seeds), self.is.runs)
+        (self.was.runs, self.is.runs)
     }
 
     /// The command that repeats a run; `None` for real processes.

@@ -30,23 +30,20 @@ mod sweep;
 mod test_report;
 mod texts;
 
-#[allow(deprecated)]
-pub use choice::{choice, recommendation};
+pub use choice::recommendation;
 pub(crate) use data::runs as run_data;
 pub use envelope::envelope;
 pub use explorer::explorer;
 pub use lease::leases;
-pub use load::{load, load_with_assumptions};
-pub use lock_summary::{LockSummary, lock_summary};
+pub use load::load;
+pub(crate) use lock_summary::lock_summary;
 pub use search::search;
-pub use summary_point::{Rating, SummaryPoint};
 pub use test_report::test_report;
 
-use crate::outcomes::Searches;
 use crate::report::{Report, ReportFailure};
-use crate::terminal::many;
-use crate::visible::{one_line, visible_record};
 use base64::prelude::{BASE64_STANDARD, Engine};
+use locklab_text::terminal::many;
+use locklab_text::visible::{one_line, visible_record};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use std::borrow::Cow;
 
@@ -107,22 +104,15 @@ fn pair_link(protocol: &str, scenario: &str) -> String {
 
 /// Renders a report.
 pub fn report(report: &Report) -> String {
-    searched_report(report, None)
-}
-
-/// Like [`report`], with the searches behind its table.
-#[doc(hidden)]
-pub fn searched_report(report: &Report, searches: Option<&Searches>) -> String {
-    let searches = searches.map(visible_record);
     let report = &*visible_record(report);
     let runs = report.runs();
     let title = format!("Locklab: {}, {}", many(report.protocols.len(), "lock"), many(runs, "run"));
     let scripts = [DOM, DIAGRAM, PLAYER, CHARTS, REPORT].concat();
     let mut with_witnesses = Cow::Borrowed(report);
-    for witness in searches.iter().flat_map(|searches| &searches.witnesses) {
+    for witness in report.searches.iter().flat_map(|searches| &searches.witnesses) {
         witness.clone().add_to(with_witnesses.to_mut());
     }
-    let body = overview::body(report, searches.as_deref());
+    let body = overview::body(report);
     page(&title, body, &data::report(&with_witnesses), &scripts)
 }
 
@@ -182,7 +172,7 @@ pub fn run(
 }
 
 /// Renders text, with spans between backticks as code.
-fn prose(text: &str) -> Markup {
+pub(crate) fn prose(text: &str) -> Markup {
     html! {
         @for (at, part) in text.split('`').enumerate() {
             @if at % 2 == 1 { code { (part) } } @else { (part) }
@@ -215,7 +205,7 @@ fn story(failure: &ReportFailure) -> Markup {
 
 /// Formats a time as in a story.
 fn moment(nanos: u64) -> String {
-    locklab_protocols::time::Time(nanos).to_string()
+    locklab_contract::time::Time(nanos).to_string()
 }
 
 fn page(title: &str, body: Markup, data: &str, scripts: &str) -> String {

@@ -2,7 +2,7 @@
 //!
 //! A case passes only if its guarantee held, and fails if the verdict contradicts a promise or an
 //! expectation. Expected violations are skipped, as test runners report expected failures; so are
-//! guarantees that were not exercised or not decided. Model checker results are separate classes
+//! guarantees that were not exercised or not decided. Each gap of the result is an error. Model checker results are separate classes
 //! in their lock's suite. Characters that XML forbids are written as `\u{1b}`.
 
 mod gate;
@@ -10,26 +10,19 @@ mod search;
 mod test_gate;
 
 pub use gate::gate_junit;
-#[doc(hidden)]
 pub use search::search_junit;
-#[doc(hidden)]
 pub use test_gate::test_gate_junit;
 
 use crate::adapter_errors;
 use crate::checks::{CheckedConfiguration, CheckedGuarantee};
+use crate::gaps;
 use crate::report::{CellAssessment, CellSource, Report, ReportCell, ReportVerdict};
-use crate::tables::progress;
-use crate::visible::visible_record;
+use locklab_scenarios::gap::Gap;
+use locklab_text::visible::visible_record;
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 
-/// The report as JUnit's XML.
-pub fn junit(report: &Report) -> String {
-    junit_with_errors(report, &[])
-}
-
-/// Like [`junit`], with an error for each run that failed.
-#[doc(hidden)]
-pub fn junit_with_errors(report: &Report, errors: &[String]) -> String {
+/// Renders a report as JUnit XML, with the error of each run that failed.
+pub fn junit(report: &Report, errors: &[String]) -> String {
     let report = &*visible_record(report);
     let mut all = quick_junit::Report::new("locklab");
     if !errors.is_empty() {
@@ -38,14 +31,11 @@ pub fn junit_with_errors(report: &Report, errors: &[String]) -> String {
             TestCase::new(format!("failed run {number}"), adapter_errors::junit_status(error))
         }));
         all.add_test_suite(suite);
-    } else if let Some(partial) = report.partial {
-        // A partial report must not look like a complete one.
-        let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
-        status.set_type("partial").set_message(progress(partial, report));
-        let mut suite = TestSuite::new("comparison");
-        suite.add_test_case(TestCase::new("all runs were made", status));
-        all.add_test_suite(suite);
     }
+    let mut gaps = report.gaps();
+    // Each failed run is an error already.
+    gaps.retain(|gap| errors.is_empty() || !matches!(gap, Gap::MissingRuns { .. }));
+    all.add_test_suites(gaps::junit(&gaps));
     for protocol in &report.protocols {
         let mut suite = suite_of(&protocol.name, report);
         let cells = report.sampled().filter(|cell| cell.protocol == protocol.name);

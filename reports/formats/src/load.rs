@@ -4,14 +4,18 @@
 
 mod baseline;
 mod table;
+pub mod upgrade;
 
-pub use baseline::{LoadChange, worse};
+pub use baseline::{LoadChange, LoadMismatch, missing_from, worse};
 pub use table::table;
 
-use crate::terminal::percent;
-use locklab_protocols::time::nanos;
-use locklab_scenarios::load::{LoadCurve, LoadLatency, LoadPoint, SecondUnderLoad};
+use crate::read::{ReadError, check_schema};
+use crate::report::ScenarioHash;
+use locklab_contract::time::nanos;
+use locklab_limits::load::{LoadCurve, LoadLatency, LoadPoint, SecondUnderLoad};
+use locklab_scenarios::gap::Gap;
 use locklab_scenarios::story::span;
+use locklab_text::terminal::percent;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -28,9 +32,9 @@ pub struct LoadReport {
     pub version: String,
     /// The scenario in which sections arrived.
     pub scenario: String,
-    /// A hash of its text, as in reports.
+    /// Its hash, as in reports.
     #[serde(default)]
-    pub hash: String,
+    pub hash: ScenarioHash,
     /// The loads that were asked for; empty if the knee was looked for.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rates: Vec<u32>,
@@ -43,6 +47,9 @@ pub struct LoadReport {
     pub missing: Option<usize>,
     /// One for each protocol, and each place of clients if any were asked for.
     pub curves: Vec<ReportCurve>,
+    /// What was asked for and not done; omitted if empty.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub gaps: Vec<Gap>,
 }
 
 /// The loads that a lock was put under, and what came of them.
@@ -146,6 +153,11 @@ pub(crate) fn share(permille: u64) -> String {
 }
 
 impl ReportCurve {
+    /// Returns false if the budget of a run cut every load short.
+    pub fn is_measured(&self) -> bool {
+        self.points.iter().any(|point| !point.is_cut)
+    }
+
     /// Returns the title of the curve: the lock, the place of its clients, and its groups of servers.
     pub fn title(&self) -> String {
         let place = self.clients_in.as_ref().map(|place| format!(" from {place}"));
@@ -191,12 +203,9 @@ impl LoadReport {
     /// # Errors
     ///
     /// Says why it is none.
-    pub fn from_json(text: &str) -> Result<Self, String> {
-        let load: Self =
-            serde_json::from_str(text).map_err(|error| crate::json_error::describe(&error))?;
-        if load.schema != SCHEMA {
-            return Err(format!("its schema is `{}`; this version reads `{SCHEMA}`", load.schema));
-        }
+    pub fn from_json(text: &str) -> Result<Self, ReadError> {
+        let load: Self = serde_json::from_str(text)?;
+        check_schema(&load.schema, SCHEMA)?;
         Ok(load)
     }
 

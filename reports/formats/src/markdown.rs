@@ -7,22 +7,18 @@ mod search;
 mod test_report;
 
 pub use gate::gate_markdown;
-#[doc(hidden)]
 pub use search::search_markdown;
-#[doc(hidden)]
 pub use test_report::{finding_markdown, test_gate_markdown, test_markdown};
 
-use crate::adapter_errors;
-use crate::checks;
 use crate::escaped::{escaped, write_command};
-use crate::exit::Exit;
 use crate::html::lock_summary;
-use crate::outcomes::{OutcomeTable, Searches, elections};
+use crate::outcomes::{OutcomeTable, elections};
 use crate::report::{CellAssessment, ExpectedViolations, Report, ReportCell, ReportVerdict};
-use crate::tables::{not_run, progress};
-use crate::terminal::many;
-use crate::visible::visible_record;
-use locklab_protocols::contract::Guarantee;
+use crate::tables::not_run;
+use crate::{adapter_errors, checks};
+use locklab_contract::contract::Guarantee;
+use locklab_text::terminal::many;
+use locklab_text::visible::visible_record;
 use std::fmt::Write;
 
 /// The maximum length of a list in a comment.
@@ -36,15 +32,8 @@ fn product_caveats(report: &Report) -> impl Iterator<Item = String> {
     report.protocols.iter().filter_map(|lock| Some(format!("{}: {}", lock.name, lock.caveats()?)))
 }
 
-/// Renders the report as Markdown.
-pub fn markdown(report: &Report) -> String {
-    full_markdown(report, None, &[])
-}
-
-/// Like [`markdown`], with the searches behind its table and the error of each run that failed.
-#[doc(hidden)]
-pub fn full_markdown(report: &Report, searches: Option<&Searches>, errors: &[String]) -> String {
-    let searches = searches.map(visible_record);
+/// Renders a report as Markdown, with the error of each run that failed.
+pub fn markdown(report: &Report, errors: &[String]) -> String {
     let report = &*visible_record(report);
     let mut page = String::new();
     let runs = report.runs();
@@ -59,10 +48,8 @@ pub fn full_markdown(report: &Report, searches: Option<&Searches>, errors: &[Str
     if runs == 0 && !errors.is_empty() {
         return page;
     }
-    OutcomeTable::of(report, searches.as_deref())
-        .iter()
-        .for_each(|table| outcomes::write(table, &mut page));
-    let gaps = elections::lines(searches.as_deref());
+    OutcomeTable::of(report).iter().for_each(|table| outcomes::write(table, &mut page));
+    let gaps = elections::lines(report);
     if !gaps.is_empty() {
         let items: String = gaps.iter().map(|line| format!("- {}\n", escaped(line))).collect();
         let _ = writeln!(page, "**{}**\n\n{items}", elections::TITLE);
@@ -70,9 +57,7 @@ pub fn full_markdown(report: &Report, searches: Option<&Searches>, errors: &[Str
     let locks = many(report.protocols.len(), "lock");
     let scenarios = many(report.scenarios.len(), "scenario");
     let _ = writeln!(page, "{locks}, {scenarios}, {}: {}.\n", report.seeds, many(runs, "run"));
-    if let Some(partial) = report.partial {
-        let _ = writeln!(page, "**{}**\n", escaped(&progress(partial, report)));
-    }
+    page += &crate::gaps::markdown(&report.gaps());
     for line in not_run(report).into_iter().chain(product_caveats(report)) {
         let _ = writeln!(page, "{}\n", escaped(&line));
     }
@@ -113,8 +98,8 @@ fn headline(report: &Report, unexpected: usize, expected: &ExpectedViolations<'_
     let (sign, verdict) = match unexpected {
         1.. => ("\u{274c}", many(unexpected, "unexpected result")),
         0 if report.partial.is_some() => ("\u{23f8}", "interrupted".to_owned()),
+        0 if !report.gaps().is_empty() => (WARNING, "inconclusive".to_owned()),
         0 if report.asks_nothing() => (WARNING, "nothing is promised here".to_owned()),
-        0 if Exit::of(report) != Exit::Fine => (WARNING, "inconclusive".to_owned()),
         0 if !expected.cells().is_empty() => (WARNING, "no unexpected results".to_owned()),
         0 => ("\u{2705}", "all results are as expected".to_owned()),
     };

@@ -4,9 +4,11 @@
 //! an ordinary report that identifies the full run and keeps its per-run data, so the merged report
 //! is byte-identical to an unsharded one. Shards of different runs are rejected.
 
-use crate::report::{Report, ReportCell, ReportFailure, ReportMeasures, Seeds};
-use locklab_protocols::text::UsageError;
-use locklab_scenarios::judge::{Cell, Expectations, MeasureRow, Totals, judge};
+use crate::outcomes::Searches;
+use crate::report::{Report, ReportCell, ReportFailure, ReportMeasures, ReportScenario, Seeds};
+use locklab_comparison::measures::MeasureRow;
+use locklab_contract::text::UsageError;
+use locklab_scenarios::judge::{Cell, Expectations, Totals, judge};
 use std::collections::{BTreeMap, BTreeSet};
 use std::{fmt, mem};
 
@@ -20,14 +22,14 @@ pub struct Shard {
 }
 
 impl std::str::FromStr for Shard {
-    type Err = String;
+    type Err = UsageError;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, UsageError> {
         let wrong =
             || format!("`{text}` is not a shard; expected I/N with I from 1 to N, such as `3/8`");
         let (number, of) = text.split_once('/').ok_or_else(wrong)?;
         let (number, of) = (number.parse().map_err(|_| wrong())?, of.parse().map_err(|_| wrong())?);
-        if (1..=of).contains(&number) { Ok(Self { number, of }) } else { Err(wrong()) }
+        if (1..=of).contains(&number) { Ok(Self { number, of }) } else { Err(wrong().into()) }
     }
 }
 
@@ -59,8 +61,10 @@ pub type ReportPart = (String, Report);
 ///
 /// If they do not fit: which of them, and why.
 pub fn merge(mut parts: Vec<ReportPart>) -> Result<Report, UsageError> {
-    parts.sort_by_key(|(_, part)| (part.seeds.first, part.seeds.count));
+    parts.sort_by_key(|(_, it)| (it.seeds.first, it.shard.map(|shard| shard.number)));
     let whole = fit(&parts)?;
+    let searches = parts.iter_mut().filter_map(|(_, part)| part.searches.take());
+    let searches = searches.reduce(Searches::add);
     let calls = parts[0].1.calls();
     let pairs = parts[0].1.measures.len();
     // Each row is dropped once it is merged, so that the runs are in memory only once.
@@ -91,12 +95,19 @@ pub fn merge(mut parts: Vec<ReportPart>) -> Result<Report, UsageError> {
         }
     }
     let failures = failures(&parts, &cells);
-    Ok(Report { seeds: whole, shard: None, cells, measures, failures, ..parts.swap_remove(0).1 })
+    let mut first = parts.swap_remove(0).1;
+    for gap in parts.into_iter().flat_map(|(_, part)| part.recorded_gaps) {
+        if !first.recorded_gaps.contains(&gap) {
+            first.recorded_gaps.push(gap);
+        }
+    }
+    Ok(Report { seeds: whole, shard: None, cells, measures, failures, ..first }
+        .with_searches(searches))
 }
 
 /// The whole of which these are the parts, sorted by their seeds.
 fn fit(parts: &[ReportPart]) -> Result<Seeds, String> {
-    let Some((name, first)) = parts.first() else { return Err("no shards were given".to_owned()) };
+    let Some((_, first)) = parts.first() else { return Err("no shards were given".to_owned()) };
     for (name, part) in parts {
         if let Some(partial) = part.partial {
             return Err(format!(
@@ -116,16 +127,34 @@ fn fit(parts: &[ReportPart]) -> Result<Seeds, String> {
             ));
         }
     }
-    for (other, part) in &parts[1..] {
-        same(name, first, part)
-            .map_err(|what| format!("`{other}` does not match `{name}`: {what}"))?;
+    for (index, (other, part)) in parts.iter().enumerate().skip(1) {
+        // Hashes of different versions say nothing, so one part cannot stand for all others.
+        let peer = parts[..index].iter().find(|(_, it)| has_comparable_hashes(it, part));
+        for (name, known) in [&parts[0]].into_iter().chain(peer) {
+            same(name, known, part)
+                .map_err(|what| format!("`{other}` does not match `{name}`: {what}"))?;
+        }
     }
     let whole = first.shard.map(|shard| shard.whole).unwrap_or(first.seeds);
     tile(parts, whole)?;
+    let has_searches = parts.iter().any(|(_, part)| part.searches.is_some());
+    if let Some((name, _)) = parts.iter().find(|(_, part)| has_searches && part.searches.is_none())
+    {
+        return Err(format!(
+            "`{name}` lacks the searches that other shards have: it was interrupted, or is \
+             from another build; run that shard again"
+        ));
+    }
     Ok(whole)
 }
 
-/// Returns true if another part is of the same whole.
+/// Returns false if the scenarios of two reports can be matched only by their names.
+pub fn has_comparable_hashes(one: &Report, other: &Report) -> bool {
+    let mut pairs = one.scenarios.iter().zip(&other.scenarios);
+    pairs.all(|(one, other)| one.hash.is_comparable(&other.hash))
+}
+
+/// Checks that another part is of the same whole.
 fn same(name: &str, first: &Report, part: &Report) -> Result<(), String> {
     if part.version != first.version {
         return Err(format!("it is from version {}, not {}", part.version, first.version));
@@ -147,14 +176,19 @@ fn same(name: &str, first: &Report, part: &Report) -> Result<(), String> {
             _ => "it has different locks".to_owned(),
         });
     }
-    if part.scenarios != first.scenarios {
-        let one = first.scenarios.iter().zip(&part.scenarios).find(|(one, other)| one != other);
-        return Err(match one {
-            Some((one, other)) if one.name == other.name && one.hash != other.hash => {
-                format!("its scenario {} differs from the one in `{name}`", one.name)
-            }
-            _ => "it has different scenarios".to_owned(),
-        });
+    for (one, other) in first.scenarios.iter().zip(&part.scenarios) {
+        if one.name == other.name && one.hash.differs_from(&other.hash) {
+            return Err(format!("its scenario {} differs from the one in `{name}`", one.name));
+        }
+    }
+    let is_same = |(one, other): (&ReportScenario, &ReportScenario)| {
+        let ReportScenario { hash, about, source, .. } = one.clone();
+        *one == ReportScenario { hash, about, source, ..other.clone() }
+    };
+    if first.scenarios.len() != part.scenarios.len()
+        || !first.scenarios.iter().zip(&part.scenarios).all(is_same)
+    {
+        return Err("it has different scenarios".to_owned());
     }
     let pairs = |report: &Report| -> Vec<(String, String)> {
         report.measures.iter().map(|row| (row.protocol.clone(), row.scenario.clone())).collect()

@@ -13,17 +13,17 @@ mod sweep;
 
 pub(crate) use answer::Word;
 pub use answer::{Answer, Example, Safety};
-pub use column::Column;
 pub use elections::Election;
-pub use searches::{SearchedReport, Searches, Violation, Witness};
+pub use searches::{Searches, Violation, Witness};
 pub use sweep::Sweep;
 
-use crate::ReplayCommands;
-use crate::envelope::LeaseTime;
-use crate::replay_commands::quoted_lock;
 use crate::report::{Report, ReportProtocol};
+use locklab_comparison::costs::Costs;
+use locklab_limits::advice::Column;
+use locklab_limits::envelope::LeaseTime;
 use locklab_scenarios::program;
-use locklab_scenarios::questions::{COST, Costs, FENCED, Question, RunId, STALL};
+use locklab_scenarios::questions::{COST, FENCED, Question, RunId, STALL};
+use locklab_scenarios::replay_commands::{ReplayCommands, quoted_lock};
 use std::collections::BTreeMap;
 
 /// The number of runs that must exercise a promise before a cell says "safe".
@@ -58,15 +58,15 @@ pub(crate) struct Row {
 
 impl<'a> OutcomeTable<'a> {
     /// Returns the table, unless the report is incomplete or did not run the questions.
-    pub(crate) fn of(report: &'a Report, searches: Option<&'a Searches>) -> Option<Self> {
-        let searches = searches.filter(|searches| !searches.bounds.is_empty());
+    pub(crate) fn of(report: &'a Report) -> Option<Self> {
+        let searches = report.searches.as_ref().filter(|searches| !searches.bounds.is_empty());
         let questions =
             searches.map_or(Question::ALL.to_vec(), |it| it.bounds.keys().copied().collect());
         let row = |question: Question| {
             let mark = if question.adds_partitions() { PARTITION_MARK } else { "" };
             let bound = searches.and_then(|searches| searches.bounds.get(&question));
             let locks = report.protocols.iter();
-            let answers = locks.map(|lock| Answer::of(report, searches, &lock.name, question));
+            let answers = locks.map(|lock| Answer::of(report, &lock.name, question));
             let size = bound.map(|bound| format!("{bound}{mark}")).unwrap_or_default();
             Row { question, size, answers: answers.collect() }
         };

@@ -2,7 +2,7 @@
 //!
 //! Terminal tables, HTML, JUnit and Markdown are all generated from a [`Report`], either directly
 //! or from a saved file. These types define the format, independently of the program's internal
-//! types. Its JSON Schema ([`schema`]) is committed as `reports/schema/report-2.json`.
+//! types. Its JSON Schema (`schema`) is committed as `reports/schema/report-2.json`.
 //!
 //! All values are integers. Times are in nanoseconds unless the field name says otherwise, and
 //! ratios are in thousandths or millionths. Simulated results do not depend on the machine, the
@@ -26,42 +26,45 @@ mod cell;
 mod extend;
 mod failure;
 mod fault_text;
+mod hash;
 mod layout;
 mod measures;
 mod model;
-mod stored;
+mod read;
 #[cfg(test)]
 mod tests;
+mod upgrade;
 mod violations;
 
-pub use about::{ReportAssumption, ReportContext, ReportFault, ReportPromise, ReportProtocol};
-pub use about::{ReportHarm, ReportNotRun, ReportScenario, Seeds};
+pub use about::{
+    ReportAssumption, ReportContext, ReportFault, ReportHarm, ReportNotRun, ReportPromise,
+    ReportProtocol, ReportScenario, Seeds,
+};
 pub use cell::{CellAssessment, CellSource, ReportCell, ReportVerdict, RunReason, ShareRange};
-pub use failure::{ReportBreak, ReportFailure, ReportLine};
+pub use failure::{ReportFailure, ReportLine, ReportViolation};
+pub use hash::ScenarioHash;
 pub use measures::{
     Amount, Amounts, Quantiles, ReportJobs, ReportMeasures, ReportRuns, ReportSeconds,
 };
 pub use model::JoinResult;
-pub(crate) use stored::read;
 pub use violations::ExpectedViolations;
 
-use crate::ReplayCommands;
-use crate::advice::LimitTable;
 use crate::checks::CheckedConfiguration;
-use crate::outcomes::SearchedReport;
-use locklab_scenarios::suite::Comparison;
-use schemars::{JsonSchema, Schema, schema_for};
+use crate::gaps::WithGaps;
+use crate::outcomes::Searches;
+use locklab_comparison::suite::Comparison;
+use locklab_limits::advice::LimitTable;
+use locklab_scenarios::gap::Gap;
+use locklab_scenarios::replay_commands::ReplayCommands;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
-use std::fmt;
 
 /// The name and the version of the format.
-pub const SCHEMA: &str = "locklab/report/2";
+pub(crate) const SCHEMA: &str = "locklab/report/2";
 
 /// The results of a comparison.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(from = "stored::Stored")]
-#[schemars(!from)]
+#[serde(deny_unknown_fields)]
 pub struct Report {
     /// Always `locklab/report/2`.
     pub schema: String,
@@ -94,6 +97,13 @@ pub struct Report {
     /// The limits of the locks at the worst timing; omitted unless the whole catalogue was run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limits: Option<LimitTable>,
+    /// The searches behind the table of `compare`; omitted if there were none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub searches: Option<Searches>,
+    /// What was asked for and not done; omitted if empty. Any entry makes a pass inconclusive.
+    // In memory, it has only the gaps that do not follow from the other fields.
+    #[serde(default, skip_serializing, rename = "gaps")]
+    pub recorded_gaps: Vec<Gap>,
 }
 
 /// A shard of a comparison.
@@ -121,26 +131,15 @@ pub struct ReportPartial {
     pub of_pairs: u64,
 }
 
-/// The reason why a text is not a report.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ReportError(String);
-
-impl fmt::Display for ReportError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for ReportError {}
-
 /// JSON with one line for each record.
 pub(crate) fn text_of(value: &impl Serialize) -> String {
     layout::text(value)
 }
 
 /// The JSON Schema of a report, made from its types.
-pub fn schema() -> Schema {
-    schema_for!(SearchedReport)
+#[cfg(test)]
+pub(crate) fn schema() -> schemars::Schema {
+    schemars::schema_for!(Report)
 }
 
 impl Report {
@@ -169,6 +168,8 @@ impl Report {
             failures: Vec::new(),
             checks: Vec::new(),
             limits: None,
+            searches: None,
+            recorded_gaps: Vec::new(),
         }
     }
 
@@ -205,56 +206,8 @@ impl Report {
         self.cells.iter().any(|cell| cell.source == CellSource::Live)
     }
 
-    /// Checks that each pair of a lock and a scenario stands in it once, with its measures.
-    fn pairs_are_sound(&self) -> Result<(), ReportError> {
-        let wrong =
-            |what: &str, why: &str| Err(ReportError(format!("inconsistent data: {what} {why}")));
-        let mut pairs = BTreeSet::new();
-        for row in &self.measures {
-            if !pairs.insert((&row.protocol, &row.scenario)) {
-                let pair = format!("{} in {}", row.protocol, row.scenario);
-                return wrong(&pair, "has duplicate metrics");
-            }
-        }
-        let mut cells = BTreeSet::new();
-        for cell in self.sampled() {
-            let pair = (&cell.protocol, &cell.scenario);
-            if !pairs.contains(&pair) {
-                return wrong(&cell.name(), "has verdicts but no metrics");
-            }
-            if !cells.insert((pair, &cell.guarantee)) {
-                return wrong(&cell.name(), "has duplicate verdicts");
-            }
-        }
-        Ok(())
-    }
-
-    /// Checks that what it says of its runs is what they add up to.
-    fn runs_are_sound(&self) -> Result<(), ReportError> {
-        self.sampled().try_for_each(ReportCell::is_sound)?;
-        let pairs = self.by_pair();
-        for row in &self.measures {
-            let cells = pairs.get(&*row.protocol).and_then(|of_it| of_it.get(&*row.scenario));
-            row.is_sound(cells.into_iter().flatten().copied())?;
-        }
-        let sum = |of: fn(&ReportMeasures) -> u64| {
-            self.measures.iter().map(of).fold(0, u64::saturating_add)
-        };
-        let is_right = match self.partial {
-            None => sum(|row| row.missing_runs) == 0,
-            Some(partial) => partial.runs == sum(|row| row.runs) && partial.runs < partial.of_runs,
-        };
-        match is_right {
-            true => Ok(()),
-            false => {
-                let what = "its count of completed runs is wrong";
-                Err(ReportError(format!("inconsistent data: {what}")))
-            }
-        }
-    }
-
     /// The protocols and scenarios that were asked for and met nobody.
-    pub fn unmet(&self) -> Vec<&str> {
+    pub(crate) fn unmet(&self) -> Vec<&str> {
         let not_run = |protocol: &str, scenario: &str| {
             self.not_run.iter().any(|left_out| {
                 left_out.scenario == scenario
@@ -290,16 +243,6 @@ impl Report {
 
     /// The text of the report: one line for each record.
     pub fn to_json(&self) -> String {
-        layout::text(self)
-    }
-
-    /// Reads a report back.
-    ///
-    /// # Errors
-    ///
-    /// If the text is cut short, is no JSON, contradicts itself, or is another program's or
-    /// version's.
-    pub fn from_json(text: &str) -> Result<Self, ReportError> {
-        read(text).map(|stored| stored.report)
+        layout::text(&WithGaps { result: self, gaps: self.gaps() })
     }
 }

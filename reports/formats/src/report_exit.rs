@@ -1,50 +1,85 @@
-//! The exit code that follows from the cells of a report.
+//! The gaps and the exit code that follow from the cells of a report.
 
 use crate::exit::Exit;
 use crate::report::{CellAssessment, Report, ReportCell, ReportMeasures, ReportVerdict};
 use crate::tables::is_idle;
 use locklab_scenarios::catalogue;
+use locklab_scenarios::gap::Gap;
 use locklab_scenarios::judge::exercise::is_a_stranger;
+use locklab_scenarios::scenario::OVERRIDES_SUFFIX;
+
+impl Report {
+    /// Returns what was asked for and not done.
+    ///
+    /// A guarantee that is not exercised, and of which nothing is expected, is no gap: a scenario with
+    /// one lock says nothing about deadlocks.
+    pub fn gaps(&self) -> Vec<Gap> {
+        let mut gaps = self.recorded_gaps.clone();
+        gaps.extend(self.partial.map(|it| Gap::MissingRuns { runs: it.runs, of_runs: it.of_runs }));
+        gaps.extend(self.shard.map(|it| Gap::Shard { number: it.number, of: it.of }));
+        gaps.extend(self.unmet().into_iter().map(|name| Gap::NotRun { name: name.to_owned() }));
+        // The missing runs may yet decide the rest.
+        if self.partial.is_none() && self.shard.is_none() {
+            gaps.extend(undecided(&Vec::from_iter(self.sampled())));
+            let is_explained = |lock: &str| {
+                gaps.iter().any(|gap| matches!(gap, Gap::Undecided { lock: it, .. } if it == lock))
+            };
+            let untested = untested_locks(self).filter(|lock| !is_explained(lock));
+            let untested =
+                Vec::from_iter(untested.map(|lock| Gap::Untested { lock: lock.to_owned() }));
+            gaps.extend(untested);
+        }
+        for check in self.checks.iter().filter(|check| check.exit() == Exit::Undecided) {
+            let open = self.cells_of(check).filter(|it| it.standing != CellAssessment::AsExpected);
+            gaps.push(Gap::Undecided {
+                lock: check.protocol.clone(),
+                scenario: format!("the model with {}", check.about),
+                guarantees: open.map(|cell| cell.guarantee.clone()).collect(),
+            });
+        }
+        gaps
+    }
+}
+
+/// Returns a gap for each lock and scenario whose verdicts are inconclusive.
+fn undecided(cells: &[&ReportCell]) -> Vec<Gap> {
+    let same =
+        |a: &&ReportCell, b: &&ReportCell| a.protocol == b.protocol && a.scenario == b.scenario;
+    let of_pair = |cells: &[&ReportCell]| {
+        let is_idle = is_idle(cells)
+            && !cells.iter().any(|cell| is_a_stranger(&cell.protocol, &cell.scenario))
+            && !cells.iter().all(|cell| has_nothing_to_show(cell))
+            && cells.iter().all(|cell| cell.expected != Some(ReportVerdict::NotExercised));
+        let open = cells.iter().filter(|cell| !is_idle && Exit::of_cell(cell) == Exit::Undecided);
+        let guarantees = Vec::from_iter(open.map(|cell| cell.guarantee.clone()));
+        let (lock, scenario) = (cells[0].protocol.clone(), cells[0].scenario.clone());
+        (is_idle || !guarantees.is_empty()).then_some(Gap::Undecided { lock, scenario, guarantees })
+    };
+    cells.chunk_by(same).filter_map(of_pair).collect()
+}
 
 impl Exit {
-    /// Returns the exit code of a comparison: the worst of its cells.
-    ///
-    /// A guarantee that is not exercised, and of which nothing is expected, is fine: a scenario with one
-    /// lock says nothing about deadlocks. The result is undecided if a lock was not tested at all, if a
-    /// requested lock or scenario was in no run, or if the report is partial.
+    /// Returns the exit code of a comparison: the worst of its cells, and of its gaps.
     pub fn of(report: &Report) -> Self {
-        let cells: Vec<&ReportCell> = report.sampled().collect();
-        let is_whole =
-            report.partial.is_none() && report.shard.is_none() && report.unmet().is_empty();
-        let is_decided = is_whole && !has_untested_lock(report);
-        Self::of_cells(&cells).max(if is_decided { Self::Fine } else { Self::Undecided })
+        Self::of_cells(report.sampled()).unless(&report.gaps())
     }
 
     /// Returns the exit code of one run. If it lacks a violation that is expected on some seeds, the
     /// result is undecided.
     pub fn of_one_run(report: &Report) -> Self {
-        let untested = if has_untested_lock(report) { Self::Undecided } else { Self::Fine };
-        Self::of_cells_of_one_run(report.sampled()).max(untested)
+        Self::of_cells_of_one_run(report.sampled()).unless(&report.gaps())
     }
 
     fn of_cells_of_one_run<'a>(cells: impl Iterator<Item = &'a ReportCell>) -> Self {
-        let blind = |cell: &&ReportCell| cell.standing == CellAssessment::Blind;
-        let (missed, others): (Vec<&ReportCell>, Vec<&ReportCell>) = cells.partition(blind);
-        let rest = Self::of_cells(&others);
-        if missed.is_empty() { rest } else { rest.max(Self::Undecided) }
+        let of_cell = |cell: &ReportCell| match cell.standing {
+            CellAssessment::Blind => Self::Undecided,
+            _ => Self::of_cell(cell),
+        };
+        cells.map(of_cell).max().unwrap_or(Self::Fine)
     }
 
-    fn of_cells(cells: &[&ReportCell]) -> Self {
-        let worst = cells.iter().map(|cell| Self::of_cell(cell)).max().unwrap_or(Self::Fine);
-        let same =
-            |a: &&ReportCell, b: &&ReportCell| a.protocol == b.protocol && a.scenario == b.scenario;
-        let idle = |cells: &[&ReportCell]| {
-            is_idle(cells)
-                && !cells.iter().any(|cell| is_a_stranger(&cell.protocol, &cell.scenario))
-                && !cells.iter().all(|cell| has_nothing_to_show(cell))
-                && cells.iter().all(|cell| cell.expected != Some(ReportVerdict::NotExercised))
-        };
-        if cells.chunk_by(same).any(idle) { worst.max(Self::Undecided) } else { worst }
+    fn of_cells<'a>(cells: impl Iterator<Item = &'a ReportCell>) -> Self {
+        cells.map(Self::of_cell).max().unwrap_or(Self::Fine)
     }
 
     fn of_cell(cell: &ReportCell) -> Self {
@@ -66,16 +101,15 @@ impl Exit {
     }
 }
 
-/// Returns true if, in each of its scenarios, some lock either exercised no guarantee, or missed a goal
+/// Returns each lock that, in all of its scenarios, either exercised no guarantee, or missed a goal
 /// without violating any. Neither the origin of the scenarios nor their expectations excuse that.
-pub(crate) fn has_untested_lock(report: &Report) -> bool {
+fn untested_locks(report: &Report) -> impl Iterator<Item = &str> {
     let tests_lock = |row: &ReportMeasures| {
         // Overrides can keep a fault from happening, and then a violation is not about that fault.
         let scenario = report.scenarios.iter().find(|scenario| scenario.name == row.scenario);
-        let is_changed =
-            row.scenario.ends_with(crate::OVERRIDES_SUFFIX) || row.protocol.contains(':');
+        let is_changed = row.scenario.ends_with(OVERRIDES_SUFFIX) || row.protocol.contains(':');
         let has_faults = scenario.is_some_and(|scenario| !scenario.faults.is_empty());
-        if is_changed && has_faults && row.bites.values().all(|count| *count == 0) {
+        if is_changed && has_faults && row.hits.values().all(|count| *count == 0) {
             return false;
         }
         let cells = report.sampled();
@@ -86,9 +120,8 @@ pub(crate) fn has_untested_lock(report: &Report) -> bool {
         verdicts.contains(&ReportVerdict::Broken)
             || reached_goals && verdicts.iter().any(|one| *one != ReportVerdict::NotExercised)
     };
-    report.protocols.iter().any(|protocol| {
-        let mut rows =
-            report.measures.iter().filter(|row| row.protocol == protocol.name).peekable();
+    report.protocols.iter().map(|protocol| protocol.name.as_str()).filter(move |lock| {
+        let mut rows = report.measures.iter().filter(|row| row.protocol == *lock).peekable();
         rows.peek().is_some() && !rows.any(tests_lock)
     })
 }
@@ -139,7 +172,7 @@ mod tests {
     }
 
     fn exit(cells: &[ReportCell]) -> Exit {
-        Exit::of_cells(&cells.iter().collect::<Vec<&ReportCell>>())
+        Exit::of_cells(cells.iter()).unless(&undecided(&Vec::from_iter(cells)))
     }
 
     #[test]

@@ -1,11 +1,10 @@
 //! The name of a scenario in headings.
 
-pub use locklab_scenarios::scenario::OVERRIDES_SUFFIX;
-
 use locklab_scenarios::questions::Case;
+use locklab_scenarios::scenario::OVERRIDES_SUFFIX;
 
 /// Returns a scenario's name for a heading: `calm`, or `calm (with overrides)`.
-pub fn scenario_title(name: &str) -> String {
+pub(crate) fn scenario_title(name: &str) -> String {
     if let Some(original) = name.strip_suffix(OVERRIDES_SUFFIX) {
         return format!("{} (with overrides)", scenario_title(original));
     }

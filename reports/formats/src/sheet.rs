@@ -1,15 +1,15 @@
 //! The shared table style: no borders, and one rule below the header.
 
-use crate::terminal::{Terminal, TextStyle};
 use comfy_table::{
     Attribute, Cell, Color, ColumnConstraint, ContentArrangement, LineStyle, Table, TableStyle,
 };
+use locklab_text::terminal::{Terminal, TextStyle};
 
 const STYLE: TableStyle =
     TableStyle::new().header_separator(LineStyle::none().fill('─').junction('─'));
 
 /// A table with these heads, as wide as its terminal at the most.
-pub(crate) fn sheet(terminal: &Terminal, heads: impl IntoIterator<Item = String>) -> Table {
+pub fn sheet(terminal: &Terminal, heads: impl IntoIterator<Item = String>) -> Table {
     let mut table = Table::new();
     table.load_style(STYLE).set_content_arrangement(ContentArrangement::Dynamic);
     table.set_width(u16::try_from(terminal.width).unwrap_or(u16::MAX));
@@ -23,7 +23,7 @@ pub(crate) fn sheet(terminal: &Terminal, heads: impl IntoIterator<Item = String>
 }
 
 /// A cell set off.
-pub(crate) fn cell(paint: TextStyle, text: impl ToString) -> Cell {
+pub fn cell(paint: TextStyle, text: impl ToString) -> Cell {
     let cell = Cell::new(text);
     match paint {
         TextStyle::Plain => cell,
@@ -38,7 +38,7 @@ pub(crate) fn cell(paint: TextStyle, text: impl ToString) -> Cell {
 
 /// The text of a table with so many blanks between its columns, its lines without blanks at
 /// their ends.
-pub(crate) fn text(mut table: Table, gap: u16) -> String {
+pub fn text(mut table: Table, gap: u16) -> String {
     for column in table.column_iter_mut() {
         column.set_padding((0, gap));
     }

@@ -6,7 +6,7 @@
 //! - a time for every step, such that each timer fires when it is due and none is due too early
 //!   (`times`);
 //! - a delay for every message and a duration for every randomized timer, which form a
-//!   [`Schedule`](locklab_scenarios::sim::Schedule) (`plan`);
+//!   [`Schedule`](locklab_sim::Schedule) (`plan`);
 //! - faults: late nodes are paused, nodes that crash in the model are crashed, and clocks in the
 //!   timed model run at the worst-case rate.
 //!
@@ -17,22 +17,22 @@
 //! two effects of one step unless a trigger event separates them, and the storage-only model has no
 //! scenario. [`stage`] reports which case applies.
 
-use locklab_protocols::text::UsageError;
+use locklab_contract::text::UsageError;
 mod plan;
 mod times;
 
 use crate::checks::moves;
+use locklab_contract::application::Workload;
+use locklab_contract::contract::{Fencing, Guarantee, Span};
+use locklab_core::spec::Verdict;
 use locklab_models::{
     CheckReport, CheckedSystem, Limits, ModelCheck, Reductions, RouteStep, StoryStep,
 };
-use locklab_protocols::application::Workload;
-use locklab_protocols::contract::{Fencing, Guarantee, Span};
-use locklab_protocols::spec::Verdict;
 use locklab_scenarios::artifact::Artifact;
 use locklab_scenarios::program;
 use locklab_scenarios::scenario::{KnownLocks, Scenario};
-use locklab_scenarios::sim::fault::DiskLoss;
-use locklab_scenarios::sim::{Recording, RunOutcome};
+use locklab_sim::fault::DiskLoss;
+use locklab_sim::{Recording, RunOutcome};
 use std::time::Duration;
 
 /// The rates of clocks, in percent: 110 is ten percent fast.
@@ -65,29 +65,21 @@ pub struct StagedRun<'a> {
     pub rates: ClockRates,
 }
 
-/// Stages a way through the model, and plays it: an artifact in which the same guarantee breaks.
+/// Replays a path through the model in the simulator, and returns an artifact in which the same
+/// guarantee is violated. `loss` is the effect of a power failure on a disk.
 ///
 /// # Errors
 ///
 /// A sentence that says why it cannot be staged.
-pub fn stage(play: &StagedRun<'_>) -> Result<(Artifact, RunOutcome), UsageError> {
-    stage_with(play, DiskLoss::UnsyncedLost)
-}
-
-/// Like [`stage`], for a model in which a power failure has this effect on a disk.
-#[doc(hidden)]
-pub fn stage_with(
-    play: &StagedRun<'_>,
-    loss: DiskLoss,
-) -> Result<(Artifact, RunOutcome), UsageError> {
-    let shelf = program::locks();
-    let entry = shelf.entry(play.protocol)?;
+pub fn stage(play: &StagedRun<'_>, loss: DiskLoss) -> Result<(Artifact, RunOutcome), UsageError> {
+    let builtin = program::locks();
+    let entry = builtin.entry(play.protocol)?;
     let times = times::solve(play.route, play.rates)?;
     let (scenario, schedule) = plan::plan(play, &times, loss)?;
     let known = KnownLocks::of_program().for_these(&[play.protocol]);
     let scenario = scenario.checked(&known).map_err(|error| error.to_string())?;
     let lock = entry.build(&scenario);
-    let outcome = lock.play(&scenario, &schedule, Recording::Nothing);
+    let outcome = lock.replay(&scenario, &schedule, Recording::Nothing);
     match outcome.verdicts.get(&play.guarantee) {
         Some(Verdict::Broken { .. }) => {
             let artifact = Artifact::new(entry, scenario, schedule, play.guarantee, &outcome);
@@ -109,7 +101,7 @@ pub fn search_for_staging(subject: &dyn ModelCheck, limits: Limits) -> CheckRepo
 /// The scenario in which a configuration of the model is staged: its cluster, its locks, and what
 /// its applications do. Applications take as long as they like, as in the model.
 pub fn scenery(subject: &dyn ModelCheck, guarantee: Guarantee, story: &[StoryStep]) -> Scenario {
-    let CheckedSystem { lock, servers, clients, workload, fencing } = subject.system();
+    let CheckedSystem { lock, servers, clients, workload, fencing, .. } = subject.system();
     let checks = match fencing {
         Fencing::None => "unfenced",
         Fencing::Writes => "fenced-writes",

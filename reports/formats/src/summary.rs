@@ -8,16 +8,18 @@ mod merge;
 pub use merge::{SummaryPart, merge};
 
 use crate::exit::Exit;
+use crate::gaps::{self, WithGaps};
 use crate::merge::Shard;
-use crate::terminal::{Terminal, many};
-use locklab_protocols::spec::Goal;
+use crate::read::{ReadError, check_schema};
+use locklab_contract::goal::Goal;
+use locklab_scenarios::gap::Gap;
 use locklab_scenarios::search::{FaultCoverage, SearchFindings, failure_rate_at_most};
-use locklab_scenarios::sim::fault::{FaultKind, FaultSpec, RenewalLoss};
+use locklab_sim::fault::{FaultKind, FaultSpec, RenewalLoss};
+use locklab_text::terminal::{Terminal, many};
 use serde::{Deserialize, Serialize};
-use std::fmt;
 
 /// The name and the version of the format.
-pub const SCHEMA: &str = "locklab/search/2";
+pub(crate) const SCHEMA: &str = "locklab/search/2";
 
 /// The results of a search.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -50,6 +52,9 @@ pub struct Summary {
     pub faults: Vec<FaultRow>,
     /// The corpus, if there was one.
     pub corpus: Option<CorpusRow>,
+    /// The gaps that do not follow from the other fields. The file has all [gaps](Self::gaps).
+    #[serde(default, skip_serializing, rename = "gaps")]
+    pub recorded_gaps: Vec<Gap>,
 }
 
 /// A shard of a search.
@@ -88,7 +93,6 @@ pub struct FindingRow {
 
 impl FindingRow {
     /// Describes it as a finding of a search with this many runs.
-    #[doc(hidden)]
     pub fn sentence(&self, runs: u64) -> String {
         let Self { protocol, guarantee, seed, run, times, reason, .. } = self;
         format!(
@@ -199,16 +203,6 @@ pub struct CorpusRow {
     pub new: usize,
 }
 
-/// The reason why a text is not a summary.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct SummaryError(String);
-
-impl fmt::Display for SummaryError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
 impl Summary {
     /// Summarizes a search, noting for each finding whether it also occurs without faults.
     pub fn of(found: &SearchFindings, first_seed: u64, without_faults: &[bool]) -> Self {
@@ -264,6 +258,7 @@ impl Summary {
             goals: goals.collect(),
             faults: faults.collect(),
             corpus: None,
+            recorded_gaps: Vec::new(),
         };
         summary.with_bounds()
     }
@@ -289,8 +284,15 @@ impl Summary {
         self
     }
 
+    /// Returns what was asked for and not done.
+    pub fn gaps(&self) -> Vec<Gap> {
+        let subjects = self.never();
+        let uncovered = (!subjects.is_empty()).then_some(Gap::NotCovered { subjects });
+        self.recorded_gaps.iter().cloned().chain(uncovered).collect()
+    }
+
     /// Lists the locks, goals, faults and promises that the search should have covered but did not.
-    pub fn never(&self) -> Vec<String> {
+    fn never(&self) -> Vec<String> {
         let mut never = Vec::new();
         if self.runs == 0 {
             never.push("any run".to_owned());
@@ -323,11 +325,6 @@ impl Summary {
     /// numbers of runs and findings.
     pub fn conclusion(&self, terminal: &Terminal) -> String {
         let mut lines = Vec::new();
-        let never = self.never();
-        if !never.is_empty() {
-            let never = never.join(", ");
-            lines.push(format!("Not covered by this search: {never}."));
-        }
         for row in self.promises.iter().filter(|row| row.unknown > 0) {
             let PromiseRow { protocol, guarantee, promised, unknown, .. } = row;
             let why = row.first_unknown.as_deref().unwrap_or_default();
@@ -339,22 +336,21 @@ impl Summary {
         }
         let runs = many(self.runs, "run");
         lines.push(format!("{runs}, {}.", many(self.findings.len(), "finding")));
-        lines.iter().map(|line| format!("{}\n", terminal.wrap(line, 2))).collect()
+        let lines = lines.iter().map(|line| format!("{}\n", terminal.wrap(line, 2)));
+        gaps::text(&self.gaps(), terminal) + &lines.collect::<String>()
     }
 
-    /// Returns the exit status: 1 for a finding, and 3 if something was never covered or never
-    /// decided. Individual inconclusive runs are reported but do not affect it.
+    /// Returns the exit status: 1 for a finding, and 3 for a gap.
+    /// Individual inconclusive runs are reported but do not affect it.
     pub fn exit(&self) -> Exit {
-        match (self.findings.is_empty(), self.never().is_empty()) {
-            (false, _) => Exit::Broken,
-            (true, false) => Exit::Undecided,
-            (true, true) => Exit::Fine,
-        }
+        let exit = if self.findings.is_empty() { Exit::Fine } else { Exit::Broken };
+        exit.unless(&self.gaps())
     }
 
     /// Serializes the summary.
     pub fn to_json(&self) -> String {
-        let mut text = serde_json::to_string_pretty(self).expect("a summary has a form in JSON");
+        let mut text = serde_json::to_string_pretty(&WithGaps { result: self, gaps: self.gaps() })
+            .expect("a summary has a form in JSON");
         text.push('\n');
         text
     }
@@ -364,15 +360,10 @@ impl Summary {
     /// # Errors
     ///
     /// Fails if the text is truncated, is not a summary, or has another version.
-    pub fn from_json(text: &str) -> Result<Self, SummaryError> {
-        let summary: Self = serde_json::from_str(text)
-            .map_err(|error| SummaryError(crate::json_error::describe(&error)))?;
-        if summary.schema != SCHEMA {
-            let other = &summary.schema;
-            return Err(SummaryError(format!(
-                "its schema is `{other}`; this version reads `{SCHEMA}`"
-            )));
-        }
+    pub fn from_json(text: &str) -> Result<Self, ReadError> {
+        let mut summary: Self = serde_json::from_str(text)?;
+        summary.recorded_gaps.retain(Gap::is_recorded);
+        check_schema(&summary.schema, SCHEMA)?;
         Ok(summary)
     }
 }
@@ -415,6 +406,7 @@ mod tests {
             goals: vec![GoalRow { goal: "granted".to_owned(), runs: 150 }],
             faults: vec![fault],
             corpus: None,
+            recorded_gaps: Vec::new(),
         };
         summary.with_bounds()
     }
@@ -439,9 +431,7 @@ mod tests {
         let mut blind = searched(0);
         blind.faults[0].bit = 0;
         assert_eq!(blind.exit(), Exit::Undecided);
-        assert!(
-            blind.conclusion(&Terminal::plain(100)).contains("Not covered by this search: loss.")
-        );
+        assert!(blind.conclusion(&Terminal::plain(100)).contains("the search did not cover loss."));
         blind.runs = ENOUGH_RUNS;
         assert_eq!(blind.never(), ["loss"]);
         let mut silent = blind.clone();

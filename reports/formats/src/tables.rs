@@ -1,8 +1,8 @@
 //! Terminal tables for a comparison.
 //!
-//! They show each lock and guarantee across all scenarios ([`glance`]), violations by scenario
-//! ([`detail`]), costs ([`measures`]), each violation with its reason and replay command
-//! ([`findings`]), and model-checking results ([`models`]). Unexpected results are marked in the
+//! They show each lock and guarantee across all scenarios ([`glance()`]), violations by scenario
+//! ([`detail()`]), costs ([`measures()`]), each violation with its reason and replay command
+//! ([`findings()`]), and model-checking results ([`models`]). Unexpected results are marked in the
 //! text; colour only reinforces this.
 
 mod comparison;
@@ -11,8 +11,6 @@ mod findings;
 mod glance;
 mod harms;
 mod limits;
-#[cfg(unix)]
-pub mod live;
 mod measures;
 mod models;
 mod once;
@@ -20,26 +18,21 @@ mod outcomes;
 mod summary_table;
 
 use crate::sheet;
-use crate::terminal::{Terminal, TextStyle};
+use locklab_text::terminal::{Terminal, TextStyle};
 
-pub use comparison::progress;
-pub use comparison::{comparison, in_short};
+pub use comparison::{comparison, in_short, progress};
 pub(crate) use comparison::{not_run, verdict_count};
-#[doc(hidden)]
-pub use comparison::{searched_comparison, searched_in_short};
-pub use detail::detail;
-pub use findings::findings;
-pub use glance::glance;
+pub(crate) use detail::detail;
+pub(crate) use findings::findings;
+pub(crate) use glance::glance;
 pub use limits::{choice, limit_items, limits, short_choice};
-pub use measures::measures;
-pub(crate) use measures::recovery_p50;
+pub(crate) use measures::{measures, recovery_p50};
 pub use models::models;
 pub use once::{complaints, once, several};
 pub use summary_table::SummaryTable;
 pub(crate) use summary_table::{is_idle, reason};
 
 /// A table of set off cells, for other reports than comparisons.
-#[doc(hidden)]
 pub fn painted(
     terminal: &Terminal,
     heads: impl IntoIterator<Item = String>,

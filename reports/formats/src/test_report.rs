@@ -1,16 +1,12 @@
-//! The results of `locklab test` as text and JUnit XML, and its exit code.
-
-pub(crate) use locklab_text::test_report::{
-    conclusion, coverage, facts, invariant, legend, verdict,
-};
-pub use locklab_text::test_report::{finding, story, text};
+//! The results of `locklab test` as JUnit XML, and its exit code.
 
 use crate::adapter_errors;
 use crate::exit::Exit;
-use crate::terminal::{Terminal, TextStyle};
-use crate::visible::{visible, visible_record};
-use locklab_scenarios::test_report::TestReport;
+use locklab_test_report::TestReport;
+use locklab_text::terminal::{Terminal, TextStyle};
 use locklab_text::test_report::{Outcome, outcome};
+use locklab_text::test_report::{finding, verdict};
+use locklab_text::visible::{visible, visible_record};
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 
 /// The exit code for a report. Only a bug that was not accepted gives [`Exit::Broken`].
@@ -52,7 +48,7 @@ pub fn junit(report: &TestReport) -> String {
     for found in &report.findings {
         let mut failure = match report.reason_for(&found.id()) {
             Some(reason) => status(None, &format!("accepted: {reason}")),
-            None => status(Some(NonSuccessKind::Failure), &found.summary),
+            None => status(Some(NonSuccessKind::Failure), &found.description()),
         };
         failure.set_description(finding(&report.library, found, &Terminal::plain(100)));
         add("guarantee", found.id(), failure);
@@ -63,7 +59,7 @@ pub fn junit(report: &TestReport) -> String {
             (TextStyle::Good, _) => TestCaseStatus::success(),
             (_, verdict) => status(None, &verdict),
         };
-        add("guarantee", report.name_of(row), result);
+        add("guarantee", row.name(), result);
     }
     for limit in &report.design_limits {
         let name = format!("{} assumes that {}", limit.guarantee, limit.assumption);

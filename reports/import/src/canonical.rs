@@ -3,6 +3,7 @@
 
 use super::compose::{list, text};
 use super::draft::Draft;
+use super::error::Error;
 use super::files::normal;
 use super::scope::Scope;
 use serde_json::{Map, Value, json};
@@ -21,6 +22,31 @@ const TRANSLATED: [(&str, &str); 6] = [
     ("deploy healthcheck", "m"),
 ];
 
+/// The form that a value must have.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Form {
+    #[error("{}", .0.join(" or "))]
+    OneOf(Vec<&'static str>),
+    #[error("a map")]
+    Map,
+    #[error("a list of words; put each in quotes")]
+    Words,
+    #[error("pairs such as `KEY: value` or `- KEY=value`")]
+    Pairs,
+    #[error("a map whose `args` are {}", Self::Pairs)]
+    Build,
+    #[error("a name, or a map with `service`")]
+    Extends,
+    #[error("a list whose entries each name a file")]
+    Files,
+}
+
+impl Form {
+    fn required_of(self, key: String) -> Error {
+        Error::Form { key, form: self }
+    }
+}
+
 fn forms(key: &str) -> Option<&'static str> {
     TRANSLATED.iter().find(|it| super::has(it.0, key)).map(|it| it.1)
 }
@@ -31,11 +57,11 @@ fn interpolate(
     path: &[&str],
     scope: &Scope,
     draft: &mut Draft,
-) -> Result<(), String> {
+) -> Result<(), Error> {
     match value {
         Value::String(text) if text.contains('$') => {
             let new = scope.interpolate(text, draft);
-            let new = new.map_err(|why| format!("`{}`: {why}", path.join(".")))?;
+            let new = new.map_err(|why| Error::Interpolation { key: path.join("."), why })?;
             *text = match path {
                 ["services", _, "environment" | "command" | "entrypoint", ..]
                 | ["services", _, "build", "args" | "dockerfile_inline", ..]
@@ -59,17 +85,18 @@ pub(super) fn document(
     directory: &Path,
     scope: &Scope,
     draft: &mut Draft,
-) -> Result<(), String> {
+) -> Result<(), Error> {
     interpolate(whole, &[], scope, draft)?;
-    as_map(whole).ok_or("it has no `services`; is it a Compose file?")?;
+    as_map(whole).ok_or(Error::NotCompose)?;
     for section in ["services", "secrets", "configs"] {
-        let entries = as_map(&mut whole[section]).ok_or(format!("`{section}` must be a map"))?;
+        let entries =
+            as_map(&mut whole[section]).ok_or(Form::Map.required_of(section.to_owned()))?;
         for (name, entry) in entries {
-            let keys = as_map(entry).ok_or(format!("`{section}.{name}` must be a map"))?;
+            let keys = as_map(entry).ok_or(Form::Map.required_of(format!("{section}.{name}")))?;
             if section == "services" {
                 for (key, value) in keys.iter_mut().filter(|it| !it.1.is_null()) {
                     lengthen(key, value, directory, scope, draft)
-                        .map_err(|form| format!("`services.{name}.{key}` must be {form}"))?;
+                        .map_err(|form| form.required_of(format!("services.{name}.{key}")))?;
                 }
             } else if let Some(value) = entry["environment"].as_str().and_then(|it| scope.get(it)) {
                 entry["content"] = value.into();
@@ -102,14 +129,14 @@ fn wrap(value: &mut Value, key: &str) -> bool {
     value[key].is_string()
 }
 
-/// An error is the form that the value must have.
+/// Rewrites a value in the long syntax of its key.
 fn lengthen(
     key: &str,
     value: &mut Value,
     directory: &Path,
     scope: &Scope,
     draft: &Draft,
-) -> Result<(), String> {
+) -> Result<(), Form> {
     let all = [
         ('t', "text", value.is_string()),
         ('l', "a list", value.is_array()),
@@ -117,12 +144,12 @@ fn lengthen(
     ];
     let allowed = all.iter().filter(|it| forms(key).is_none_or(|forms| forms.contains(it.0)));
     if !allowed.clone().any(|it| it.2) {
-        return Err(Vec::from_iter(allowed.map(|it| it.1)).join(" or "));
+        return Err(Form::OneOf(allowed.map(|it| it.1).collect()));
     }
     match key {
         "environment" => *value = variables(value, scope, draft)?,
         "command" | "entrypoint" if !list(value).iter().all(Value::is_string) => {
-            return Err("a list of words; put each in quotes".to_owned());
+            return Err(Form::Words);
         }
         "depends_on" | "networks" if value.is_array() => {
             let default =
@@ -133,16 +160,15 @@ fn lengthen(
         "build" => {
             wrap(value, "context");
             resolve(&mut value["context"], directory);
-            value["args"] = variables(&value["args"], scope, draft)
-                .map_err(|form| format!("a map whose `args` are {form}"))?;
+            value["args"] = variables(&value["args"], scope, draft).map_err(|_| Form::Build)?;
         }
         "extends" => {
-            wrap(value, "service").then_some(()).ok_or("a name, or a map with `service`")?;
+            wrap(value, "service").then_some(()).ok_or(Form::Extends)?;
             resolve(&mut value["file"], directory);
         }
         "env_file" | "volumes" | "secrets" | "configs" => {
             let items = list(value).iter().map(|it| item(key, it.clone(), directory, draft));
-            *value = items.collect::<Option<_>>().ok_or("a list whose entries each name a file")?;
+            *value = items.collect::<Option<_>>().ok_or(Form::Files)?;
         }
         _ => {}
     }
@@ -183,11 +209,10 @@ fn item(key: &str, mut item: Value, directory: &Path, draft: &Draft) -> Option<V
 }
 
 /// A map, also for a list of `KEY=VALUE`. A key without a value has that of the project, if any.
-fn variables(value: &Value, scope: &Scope, draft: &Draft) -> Result<Value, String> {
-    const FORM: &str = "pairs such as `KEY: value` or `- KEY=value`";
+fn variables(value: &Value, scope: &Scope, draft: &Draft) -> Result<Value, Form> {
     let mut map = value.as_object().cloned().unwrap_or_default();
     for item in list(value).iter().filter(|_| !value.is_object()) {
-        let item = item.as_str().ok_or(FORM)?;
+        let item = item.as_str().ok_or(Form::Pairs)?;
         let item =
             if item.contains('=') { item.to_owned() } else { draft.references.resolve(item) };
         let (key, value) = item.split_once('=').map_or((&*item, None), |it| (it.0, Some(it.1)));
@@ -195,8 +220,11 @@ fn variables(value: &Value, scope: &Scope, draft: &Draft) -> Result<Value, Strin
     }
     map.remove("");
     for (key, value) in &mut map {
-        *value =
-            if value.is_null() { scope.get(key).into() } else { text(value).ok_or(FORM)?.into() };
+        *value = if value.is_null() {
+            scope.get(key).into()
+        } else {
+            text(value).ok_or(Form::Pairs)?.into()
+        };
     }
     Ok(map.into())
 }

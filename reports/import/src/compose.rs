@@ -2,11 +2,12 @@
 
 use super::dockerfile::Request;
 use super::draft::{Draft, EnvFile, Variables};
+use super::error::Error;
 use super::files::normal;
 use super::has;
 use super::loader::{self, Loader};
 use super::scope::Scope;
-use locklab_real_core::application_test::parts;
+use locklab_real::application_test::parts;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -47,6 +48,11 @@ pub(super) fn boolean(value: &Value) -> Option<bool> {
     value.as_str().map(|it| has("true yes y on", &it.to_lowercase()))
 }
 
+/// Whether Compose starts a service even if this entry of its `depends_on` is not met.
+pub(super) fn is_optional(dependency: &Value) -> bool {
+    boolean(&dependency["required"]) == Some(false)
+}
+
 pub(super) fn list(value: &Value) -> &[Value] {
     match value {
         Value::Array(items) => items,
@@ -69,8 +75,8 @@ fn scope(
     start: &Path,
     directory: &Path,
     draft: &mut Draft,
-) -> Result<Scope, String> {
-    let source = files.iter().map(|it| super::read(it)).collect::<Result<String, _>>()?;
+) -> Result<Scope, Error> {
+    let source = files.iter().map(|it| super::read_unchecked(it)).collect::<Result<String, _>>()?;
     let dotenv = start.join(".env");
     if source.contains('$') || source.contains("profiles:") || dotenv.is_file() {
         draft.variables = draft.env_file(&dotenv);
@@ -84,7 +90,9 @@ fn scope(
     for file in files {
         for stated in loader::documents(file)?.iter().filter_map(|it| it.value["name"].as_str()) {
             let stated = scope.interpolate(stated, draft);
-            let stated = stated.map_err(|why| format!("{}: `name`: {why}", file.display()))?;
+            let stated = stated.map_err(|why| {
+                Error::Interpolation { key: "name".to_owned(), why }.in_file(file)
+            })?;
             name =
                 Some(draft.references.resolve(&stated)).filter(|it| !it.is_empty()).unwrap_or(name);
         }
@@ -120,13 +128,14 @@ fn secrets(keys: &Value, whole: &Value, draft: &mut Draft) -> BTreeMap<PathBuf, 
 
 impl Project {
     /// Reads files of which each overrides those before it, as Compose does in the directory `start`.
-    pub(super) fn read(files: &[PathBuf], start: &Path, draft: &mut Draft) -> Result<Self, String> {
+    pub(super) fn read(files: &[PathBuf], start: &Path, draft: &mut Draft) -> Result<Self, Error> {
         let directory = files.first().and_then(|it| it.parent()).unwrap_or(start);
         draft.sources = files.iter().map(|it| draft.shown(it)).collect();
         let scope = scope(files, start, directory, draft)?;
         let mut loader = Loader::new(draft);
-        let whole = loader.load(files, (directory, &scope), 0)?;
+        let whole = loader.load(files, directory, &scope, 0)?;
         let mut homes = loader.homes;
+        super::dropped::note_project_keys(&whole, draft);
         let mut services = Vec::new();
         for (name, keys) in entries(&whole["services"]) {
             let directory = homes.remove(name).unwrap_or_default();
@@ -134,10 +143,7 @@ impl Project {
             services.push(Service { name: name.clone(), directory, keys: keys.clone(), secrets });
         }
         if services.is_empty() && !draft.root.join(super::PROCFILE).is_file() {
-            return Err(format!(
-                "{} has no `services`; is it a Compose file?",
-                draft.sources.join(" with ")
-            ));
+            return Err(Error::NoServices(draft.sources.clone()));
         }
         Ok(Self { services, scope })
     }
@@ -180,9 +186,9 @@ impl Service {
     /// Its `command` or `entrypoint`, if it sets that.
     pub(super) fn words(
         &self,
-        key: &str,
+        key: &'static str,
         draft: &mut Draft,
-    ) -> Result<Option<Vec<String>>, String> {
+    ) -> Result<Option<Vec<String>>, Error> {
         let name = &self.name;
         let references = &mut draft.references;
         let line = match &self.keys[key] {
@@ -191,7 +197,7 @@ impl Service {
             words => return Ok(Some(list(words).iter().filter_map(text).collect())),
         };
         let (plain, operator) = parts::words(&references.resolve(line))
-            .ok_or(format!("`{key}` of the service `{name}` has a quote that is not closed"))?;
+            .ok_or(Error::OpenQuote { service: name.clone(), key })?;
         // Compose interpolates first, so a value can be several words, or none. A reference cannot.
         let without_empty = references.replace(line, |_, it| it.is_empty().then(String::new));
         let (spread, mut copied) = references.spread(&without_empty);
@@ -211,9 +217,7 @@ impl Service {
                 "`{key}` of {name} ends at `{operator}`, because Compose runs it without a shell."
             ));
         }
-        words.map(Some).ok_or(format!(
-            "a variable changes the quotes in `{key}` of the service `{name}`; write it as a list"
-        ))
+        words.map(Some).ok_or(Error::ChangedQuotes { service: name.clone(), key })
     }
 
     pub(super) fn build(&self) -> Option<Request> {
@@ -229,16 +233,16 @@ impl Service {
     }
 
     /// Its files of variables that exist.
-    pub(super) fn env_files(&self, draft: &mut Draft) -> Result<Vec<EnvFile>, String> {
+    pub(super) fn env_files(&self, draft: &mut Draft) -> Result<Vec<EnvFile>, Error> {
         let mut files = Vec::new();
         for entry in list(&self.keys["env_file"]) {
             let path = Path::new(entry["path"].as_str().unwrap_or_default());
             let format = &entry["format"];
             if !format.is_null() && format != "raw" {
-                return Err(format!(
-                    "`env_file` of `{}` has the unknown format {format}; write `raw` or none",
-                    self.name
-                ));
+                return Err(Error::EnvFileFormat {
+                    service: self.name.clone(),
+                    format: format.clone(),
+                });
             }
             if boolean(&entry["required"]) != Some(false) || path.is_file() {
                 match draft.env_file(path) {

@@ -2,6 +2,7 @@
 
 use super::build::Build;
 use super::draft::{Draft, Variables, shell};
+use super::error::Error;
 use super::files::{Files, normal};
 use super::has;
 use super::start_order::HealthCheck;
@@ -128,11 +129,12 @@ pub(super) fn read(
     request: &Request,
     build: &mut Build,
     draft: &mut Draft,
-) -> Result<Image, String> {
+) -> Result<Image, Error> {
     let text = request.inline.clone().map_or_else(|| super::read(&request.file), Ok)?;
     let text = super::heredocs::without_inputs(&text);
-    let shown = request.file.display();
-    let dockerfile = parse_dockerfile::parse(&text).map_err(|why| format!("{shown}: {why}"))?;
+
+    let dockerfile = parse_dockerfile::parse(&text)
+        .map_err(|why| Error::Dockerfile(why).in_file(&request.file))?;
     if dockerfile.parser_directives.escape.as_ref().is_some_and(|it| it.value.value != '\\') {
         draft.note(format!(
             "The `escape` directive of {} is not supported. Check its commands and variables.",
@@ -148,9 +150,9 @@ pub(super) fn read(
     }
     let count = dockerfile.stages().len();
     let position = match &request.target {
-        Some(name) => {
-            reader.position(name, count).ok_or(format!("{shown} has no stage `{name}`"))?
-        }
+        Some(name) => reader
+            .position(name, count)
+            .ok_or(Error::NoStage { file: request.file.clone(), stage: name.clone() })?,
         None => count.saturating_sub(1),
     };
     Ok(reader.stage(position))
@@ -266,10 +268,10 @@ impl Reader<'_, '_> {
                     image.shell = it.arguments.iter().map(|it| it.value.to_string()).collect()
                 }
                 Instruction::Copy(it) => {
-                    self.copy(&mut image, (&it.options, &it.src, &it.dest), &variables, position)
+                    self.copy(&mut image, &it.options, &it.src, &it.dest, &variables, position)
                 }
                 Instruction::Add(it) => {
-                    self.copy(&mut image, (&it.options, &it.src, &it.dest), &variables, position)
+                    self.copy(&mut image, &it.options, &it.src, &it.dest, &variables, position)
                 }
                 Instruction::Healthcheck(it) => image.set_health_check(it),
                 Instruction::Run(it) => self.run(&mut image, it),
@@ -291,7 +293,9 @@ impl Reader<'_, '_> {
     fn copy(
         &mut self,
         image: &mut Image,
-        (options, sources, destination): (&[Flag<'_>], &[Source<'_>], &UnescapedString<'_>),
+        options: &[Flag<'_>],
+        sources: &[Source<'_>],
+        destination: &UnescapedString<'_>,
         variables: &Variables,
         position: usize,
     ) {

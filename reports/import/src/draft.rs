@@ -23,7 +23,7 @@ const INVARIANT: &str = r#"
 # command = "./check.sh"
 "#;
 
-pub(super) const USUAL_PORTS: [(&str, i64); 7] = [
+pub(super) const DEFAULT_PORTS: [(&str, i64); 7] = [
     ("redis valkey", 6379),
     ("postgres", 5432),
     ("mysql mariadb", 3306),
@@ -97,7 +97,7 @@ impl Draft {
     }
 
     pub(super) fn note(&mut self, note: impl Into<String>) {
-        let note = self.references.shown(&note.into());
+        let note = locklab_real::secrets::mask_settings(&self.references.shown(&note.into()));
         if !self.notes.contains(&note) {
             self.notes.push(note);
         }
@@ -162,7 +162,9 @@ impl Draft {
         // A program's own `env_file` would take precedence over a shared `env`, and a shared file
         // cannot refer to a program's own variables.
         let refers = |it: &Program| {
-            let text = String::from_iter(it.env_files.iter().flat_map(|it| super::read(&it.path)));
+            let text = String::from_iter(
+                it.env_files.iter().flat_map(|it| super::read_unchecked(&it.path)),
+            );
             let mut own =
                 it.env.iter().filter(|own| all().any(|it| it.env.get(own.0) != Some(own.1)));
             own.any(|(key, _)| {
@@ -256,7 +258,7 @@ impl Server {
 
     pub(super) fn port(&self) -> Option<i64> {
         let stated = self.keys.iter().find(|it| it.0 == "port").and_then(|it| it.1.as_integer());
-        stated.or(USUAL_PORTS.iter().find(|it| super::has(it.0, &self.config)).map(|it| it.1))
+        stated.or(DEFAULT_PORTS.iter().find(|it| super::has(it.0, &self.config)).map(|it| it.1))
     }
 
     fn render(&self, references: &References) -> String {

@@ -2,6 +2,8 @@
 
 use super::compose::{Project, Service, Volume, entries, list};
 use super::draft::Draft;
+use super::has;
+use super::servers::INIT_DIRECTORY;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -9,7 +11,7 @@ use std::collections::BTreeSet;
 const TRANSLATED: &str = "image working_dir restart scale stop_grace_period stop_signal container_name \
     hostname user init extends command entrypoint environment links profiles networks.*.aliases \
     build.context build.dockerfile build.dockerfile_inline build.target build.args \
-    env_file.path env_file.required env_file.format depends_on.*.condition \
+    env_file.path env_file.required env_file.format depends_on.*.condition depends_on.*.required \
     healthcheck.test healthcheck.disable healthcheck.interval healthcheck.timeout \
     volumes.type volumes.source volumes.target volumes.read_only \
     secrets.source secrets.target configs.source configs.target \
@@ -20,13 +22,20 @@ const TRANSLATED: &str = "image working_dir restart scale stop_grace_period stop
 const IRRELEVANT: &str = "annotations attach develop expose label_file labels logging platform ports \
     pull_policy pull_refresh_after cpu_shares mem_reservation oom_score_adj \
     build.cache_from build.cache_to build.labels build.no_cache build.platforms build.provenance \
-    build.pull build.sbom build.tags depends_on.*.required depends_on.*.restart \
+    build.pull build.sbom build.tags depends_on.*.restart \
     healthcheck.retries healthcheck.start_period healthcheck.start_interval \
     volumes.bind volumes.consistency deploy.labels deploy.placement deploy.resources.reservations";
 
-/// Adds the outermost keys below `path` that neither list has. The items of a list share its path.
-fn collect(value: &Value, path: &[&str], dropped: &mut BTreeSet<String>) {
-    let patterns = TRANSLATED.split_whitespace().chain(IRRELEVANT.split_whitespace());
+/// The keys outside the services that are of either kind.
+const OF_THE_PROJECT: &str = "services version name include \
+    secrets.*.file secrets.*.environment secrets.*.content secrets.*.external secrets.*.name secrets.*.labels \
+    configs.*.file configs.*.environment configs.*.content configs.*.external configs.*.name configs.*.labels \
+    volumes.*.name volumes.*.labels volumes.*.driver \
+    networks.*.name networks.*.labels networks.*.driver networks.*.attachable networks.*.external";
+
+/// Adds the outermost keys below `path` that are not `known`. The items of a list share its path.
+fn collect(known: &[&str], value: &Value, path: &[&str], dropped: &mut BTreeSet<String>) {
+    let patterns = known.iter().flat_map(|it| it.split_whitespace());
     let matching = patterns
         .map(|it| Vec::from_iter(it.split('.')))
         .filter(|pattern| pattern.iter().zip(path).all(|(part, key)| part == key || *part == "*"));
@@ -37,7 +46,7 @@ fn collect(value: &Value, path: &[&str], dropped: &mut BTreeSet<String>) {
         Some(length) if length <= path.len() => {}
         Some(_) => {
             for (key, inner) in list(value).iter().flat_map(entries) {
-                collect(inner, &[path, &[key.as_str()]].concat(), dropped);
+                collect(known, inner, &[path, &[key.as_str()]].concat(), dropped);
             }
         }
     }
@@ -48,10 +57,31 @@ fn networks(service: &Service) -> BTreeSet<&str> {
     if names.is_empty() { ["default"].into() } else { names }
 }
 
+/// For the keys outside the services.
+pub(super) fn note_project_keys(whole: &Value, draft: &mut Draft) {
+    let mut dropped = BTreeSet::new();
+    collect(&[OF_THE_PROJECT], whole, &[], &mut dropped);
+    dropped.iter().for_each(|key| draft.note(format!("`{key}` is not translated.")));
+}
+
 /// For a service that becomes a server, a worker or a step of the setup.
 pub(super) fn note_keys(project: &Project, service: &Service, draft: &mut Draft) {
     let mut dropped = BTreeSet::new();
-    collect(&service.keys, &[], &mut dropped);
+    collect(&[TRANSLATED, IRRELEVANT], &service.keys, &[], &mut dropped);
+    let mut check = |key: &str, value: &Value, known: &str| {
+        let other = value.as_str().filter(|it| !has(known, it.split(':').next().unwrap_or(it)));
+        dropped.extend(other.map(|it| format!("{key}: {it}")));
+    };
+    let policy = &service.keys["deploy"]["restart_policy"];
+    check("restart", &service.keys["restart"], "no false always unless-stopped on-failure");
+    check("deploy.restart_policy.condition", &policy["condition"], "none any on-failure");
+    for (name, keys) in service.dependencies() {
+        let known = "service_started service_healthy service_completed_successfully";
+        check(&format!("depends_on.{name}.condition"), &keys["condition"], known);
+    }
+    for volume in list(&service.keys["volumes"]) {
+        check("volumes.type", &volume["type"], "bind volume machine");
+    }
     for key in dropped {
         draft.note(format!("`{key}` of {} is not translated.", service.name));
     }
@@ -78,13 +108,19 @@ pub(super) fn note_server_keys(service: &Service, count: u32, draft: &mut Draft)
     if count > 1 {
         draft.note(format!("{name} is one server, not {count} replicas."));
     }
-    let volumes = service.volumes().into_iter().filter(|it| !matches!(it.0, Volume::Empty(_)));
-    for target in volumes.map(|it| it.1).chain(service.secrets.keys().cloned()) {
+    let volumes = service.volumes().into_iter().filter_map(|(volume, target)| match volume {
+        Volume::Project(source) => Some((source.exists(), target)),
+        Volume::Machine(_) => Some((false, target)),
+        Volume::Empty(_) => None,
+    });
+    for (has_data, target) in volumes.chain(service.secrets.keys().map(|it| (false, it.clone()))) {
         let target = target.to_string_lossy();
         if ["conf", ".cnf"].iter().any(|it| target.contains(it)) {
             draft.note(format!(
                 "{name} does not read {target}. Add the settings that matter to its `arguments`."
             ));
+        } else if has_data && !target.starts_with(INIT_DIRECTORY) {
+            draft.note(format!("{name} does not get {target}. Load any data in `setup`."));
         }
     }
 }

@@ -9,6 +9,7 @@ mod compose;
 mod dockerfile;
 mod draft;
 mod dropped;
+mod error;
 mod files;
 mod heredocs;
 mod loader;
@@ -31,8 +32,11 @@ mod tools;
 mod words;
 mod yaml;
 
+pub use error::ImportError;
+
 use draft::Draft;
-use locklab_real_core::application_test::env_file;
+use error::Error;
+use locklab_real::application_test::env_file;
 use std::path::{Path, PathBuf};
 
 /// In the order in which Compose prefers them.
@@ -119,20 +123,30 @@ pub fn directory(argument: &Path) -> &Path {
     if argument.is_dir() { argument } else { parent }
 }
 
-fn read(file: &Path) -> Result<String, String> {
-    let bytes = locklab_scenarios_core::input::read_input(file);
-    let bytes = bytes.map_err(|why| format!("cannot read `{}`: {why}", file.display()))?;
-    let text =
-        String::from_utf8(bytes).map_err(|_| format!("`{}` is not UTF-8", file.display()))?;
-    if text.contains(['\0', references::MARK]) {
-        return Err(format!("`{}` is not text", file.display()));
-    }
-    Ok(text.trim_start_matches('\u{feff}').to_owned())
+/// Reads a file in which a line that begins with `#` is a comment.
+fn read(file: &Path) -> Result<String, Error> {
+    read_with(file, |text| {
+        Vec::from_iter(text.lines().filter(|it| !it.trim_start().starts_with('#'))).join("\n")
+    })
 }
 
-fn draft(argument: &Path) -> Result<Draft, String> {
+/// Reads a file only to search it. Its own reader reports malformed names and values.
+fn read_unchecked(file: &Path) -> Result<String, Error> {
+    read_with(file, |_| ())
+}
+
+fn read_with<T: PartialEq>(file: &Path, content: impl Fn(&str) -> T) -> Result<String, Error> {
+    let text = locklab_scenarios::input::read_with(file, content);
+    let text = text.map_err(|why| Error::Unreadable { file: file.to_owned(), why })?;
+    if text.contains(['\0', references::MARK]) {
+        return Err(Error::NotText(file.to_owned()));
+    }
+    Ok(text)
+}
+
+fn draft(argument: &Path) -> Result<Draft, Error> {
     let absolute = |path: &Path| {
-        std::path::absolute(path).map(|it| files::normal(&it)).map_err(|why| why.to_string())
+        std::path::absolute(path).map(|it| files::normal(&it)).map_err(Error::WorkingDirectory)
     };
     let mut draft = Draft::new(absolute(directory(argument))?);
     let found = compose_files(argument);
@@ -144,10 +158,8 @@ fn draft(argument: &Path) -> Result<Draft, String> {
             (selected.unwrap_or_else(|| with_override(file)), directory(file))
         }
         (None, all) => {
-            let names = Vec::from_iter(all.iter().map(|it| it.display().to_string())).join(", ");
-            return Err(format!(
-                "there are several Compose files: {names}\n  help: name one of them instead of the directory"
-            ));
+            let names = all.iter().map(|it| it.display().to_string());
+            return Err(Error::SeveralComposeFiles(names.collect()));
         }
     };
     if !files.is_empty() {
@@ -174,7 +186,6 @@ fn draft(argument: &Path) -> Result<Draft, String> {
 }
 
 /// An `app.toml`, with a summary of it.
-#[non_exhaustive]
 pub struct Translation {
     /// The text of the file.
     pub text: String,
@@ -192,11 +203,12 @@ pub struct Translation {
 ///
 /// # Errors
 ///
-/// One message, if a file is invalid or the result would contain a secret.
-pub fn translate(argument: &Path) -> Result<Translation, String> {
+/// If a file is invalid or the result would contain a secret.
+pub fn translate(argument: &Path) -> Result<Translation, ImportError> {
     let draft = draft(argument)?;
     let text = draft.render();
-    let public = String::from_iter(draft.sources.iter().flat_map(|it| read(&draft.root.join(it))));
+    let public =
+        String::from_iter(draft.sources.iter().flat_map(|it| read_unchecked(&draft.root.join(it))));
     draft.references.check(&text, &public)?;
     let Draft { sources, servers, workers, notes, .. } = draft;
     Ok(Translation { text, sources, servers: servers.len(), workers: workers.len(), notes })

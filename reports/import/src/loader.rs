@@ -2,6 +2,7 @@
 
 use super::compose::{list, text};
 use super::draft::Draft;
+use super::error::Error;
 use super::files::normal;
 use super::scope::Scope;
 use super::yaml::{self, Node};
@@ -11,7 +12,7 @@ use std::path::{Path, PathBuf};
 
 /// A longer chain of `extends` or `include` is taken for a cycle.
 const MAX_CHAIN: usize = 16;
-const MAX_FILES: usize = 2000;
+pub(super) const MAX_FILES: usize = 2000;
 
 pub(super) struct Loader<'a> {
     draft: &'a mut Draft,
@@ -20,8 +21,11 @@ pub(super) struct Loader<'a> {
     files_read: usize,
 }
 
-pub(super) fn documents(file: &Path) -> Result<Vec<Node>, String> {
-    yaml::documents(&super::read(file)?).map_err(|why| format!("{}: {why}", file.display()))
+pub(super) fn documents(file: &Path) -> Result<Vec<Node>, Error> {
+    let values = |text: &str| {
+        Some(Vec::from_iter(yaml::documents(text).ok()?.into_iter().map(|it| it.value)))
+    };
+    yaml::documents(&super::read_with(file, values)?).map_err(|why| Error::from(why).in_file(file))
 }
 
 /// Merges maps by key, commands and variables as a whole, and lists by what their entries are for.
@@ -71,16 +75,15 @@ impl<'a> Loader<'a> {
         Self { draft, homes: BTreeMap::new(), files_read: 0 }
     }
 
-    fn read(&mut self, file: &Path, directory: &Path, scope: &Scope) -> Result<Vec<Node>, String> {
-        let placed = |why: String| format!("{}: {why}", file.display());
+    fn read(&mut self, file: &Path, directory: &Path, scope: &Scope) -> Result<Vec<Node>, Error> {
         self.files_read += 1;
         if self.files_read > MAX_FILES {
-            return Err(placed(format!("`include` and `extends` name over {MAX_FILES} files")));
+            return Err(Error::TooManyFiles.in_file(file));
         }
         let mut all = documents(file)?;
         for it in &mut all {
             super::canonical::document(&mut it.value, directory, scope, self.draft)
-                .map_err(placed)?;
+                .map_err(|why| why.in_file(file))?;
         }
         Ok(all)
     }
@@ -89,17 +92,18 @@ impl<'a> Loader<'a> {
     pub(super) fn load(
         &mut self,
         files: &[PathBuf],
-        (directory, scope): (&Path, &Scope),
+        directory: &Path,
+        scope: &Scope,
         depth: usize,
-    ) -> Result<Value, String> {
+    ) -> Result<Value, Error> {
         let mut whole = json!({});
         for file in files {
             if depth > MAX_CHAIN {
-                return Err(format!("{} includes itself; remove the cycle", file.display()));
+                return Err(Error::IncludeCycle(file.clone()));
             }
             for mut document in self.read(file, directory, scope)? {
                 for entry in list(&document.value["include"].take()) {
-                    let mut included = self.include(entry, (directory, scope), depth)?;
+                    let mut included = self.include(entry, directory, scope, depth)?;
                     clear(&mut included, &document);
                     merge(&mut included, document.value, &[]);
                     document.value = included;
@@ -107,7 +111,7 @@ impl<'a> Loader<'a> {
                 let mut own = document.value.clone();
                 for (name, service) in own["services"].as_object_mut().into_iter().flatten() {
                     let extended = self.extended(name, &document, scope, MAX_CHAIN);
-                    *service = extended.map_err(|why| format!("{}: {why}", file.display()))?;
+                    *service = extended.map_err(|why| why.in_file(file))?;
                     self.homes.entry(name.clone()).or_insert(directory.to_owned());
                 }
                 clear(&mut whole, &document);
@@ -120,9 +124,10 @@ impl<'a> Loader<'a> {
     fn include(
         &mut self,
         entry: &Value,
-        (directory, scope): (&Path, &Scope),
+        directory: &Path,
+        scope: &Scope,
         depth: usize,
-    ) -> Result<Value, String> {
+    ) -> Result<Value, Error> {
         let paths = |value| {
             Vec::from_iter(
                 list(value).iter().filter_map(text).map(|it| normal(&directory.join(it))),
@@ -136,7 +141,7 @@ impl<'a> Loader<'a> {
         }
         let files = paths(names);
         let first = files.first().and_then(|it| it.parent());
-        let first = first.ok_or("each entry of `include` needs a `path`")?;
+        let first = first.ok_or(Error::IncludeWithoutPath)?;
         let home = paths(&entry["project_directory"]).pop().unwrap_or(first.to_owned());
         let mut scope = scope.clone();
         let mut variables = paths(&entry["env_file"]);
@@ -145,7 +150,7 @@ impl<'a> Loader<'a> {
         }
         variables.retain(|it| it != Path::new("/dev/null"));
         scope.add(&variables, self.draft)?;
-        self.load(&files, (&home, &scope), depth + 1)
+        self.load(&files, &home, &scope, depth + 1)
     }
 
     /// A service, merged over the one that it `extends`.
@@ -155,12 +160,12 @@ impl<'a> Loader<'a> {
         document: &Node,
         scope: &Scope,
         depth: usize,
-    ) -> Result<Value, String> {
+    ) -> Result<Value, Error> {
         let own = document.value["services"].get(name).cloned();
-        let mut own = own.ok_or(format!("`extends` names the unknown service `{name}`"))?;
+        let mut own = own.ok_or(Error::ExtendsUnknown(name.to_owned()))?;
         let extends = own["extends"].take();
         let Some(parent) = extends["service"].as_str() else { return Ok(own) };
-        let depth = depth.checked_sub(1).ok_or(format!("the service `{name}` extends itself"))?;
+        let depth = depth.checked_sub(1).ok_or(Error::ExtendsCycle(name.to_owned()))?;
         let base = match extends["file"].as_str().map(Path::new) {
             Some(file) => {
                 let mut other = Node::default();

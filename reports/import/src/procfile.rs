@@ -2,10 +2,11 @@
 
 use super::build::{Build, MANIFESTS};
 use super::draft::{Draft, EnvFile, Program, Server, Variables, shell};
+use super::error::Error;
 use super::references::Origin;
 use super::servers;
-use locklab_real_core::application_test::env_file;
-use locklab_real_core::server_name;
+use locklab_real::application_test::env_file;
+use locklab_real::server_name;
 use std::path::Path;
 
 /// Words in a manifest that name a client of a server.
@@ -20,7 +21,7 @@ const INTERACTIVE: &str = "console dbconsole shell shell_plus dbshell repl irb t
 /// The port that tools such as foreman give to the first process.
 const PORT: &str = "5000";
 
-pub(super) fn translate(file: &Path, draft: &mut Draft) -> Result<(), String> {
+pub(super) fn translate(file: &Path, draft: &mut Draft) -> Result<(), Error> {
     draft.sources.push(draft.shown(file));
     let dotenv = draft.env_file(&draft.root.join(".env"));
     let mut variables = Variables::new();
@@ -45,7 +46,7 @@ pub(super) fn translate(file: &Path, draft: &mut Draft) -> Result<(), String> {
             .split_once(':')
             .filter(|(name, command)| is_name(name) && !command.trim().is_empty());
         let (name, command) =
-            entry.ok_or(format!("{}:{number}: expected `NAME: COMMAND`", file.display()))?;
+            entry.ok_or(Error::Procfile { file: file.to_owned(), line: number })?;
         let first = command.split_whitespace().next().unwrap_or_default();
         if let Some(config) =
             server_name(first).filter(|_| first.ends_with("-server") || first == "postgres")

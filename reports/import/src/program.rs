@@ -19,7 +19,8 @@ const OF_THE_IMAGE: [&str; 6] =
 fn finish_build(
     service: &Service,
     image: &Image,
-    (position, directory): (Option<usize>, &Path),
+    position: Option<usize>,
+    directory: &Path,
     draft: &mut Draft,
 ) -> Build {
     let position = position.unwrap_or_else(|| {
@@ -67,7 +68,7 @@ pub(super) fn translate(container: &Container<'_>, draft: &mut Draft) -> Program
     let words = container.words();
     let found = image.files.directory(&image.workdir);
     let outside = found.or(service.build().map(|it| it.context)).unwrap_or(draft.root.clone());
-    let build = finish_build(service, image, (container.build, &outside), draft);
+    let build = finish_build(service, image, container.build, &outside, draft);
     let place = Place { files: &image.files, inside: &image.workdir, outside, build: Some(&build) };
     let mut path = Vec::from_iter(build.path());
     let mut env = variables(image, &place, &mut path);

@@ -1,11 +1,11 @@
 //! Decides which services are servers, and finds the addresses that no longer lead anywhere.
 
 use super::compose::{Project, Service, list, text};
-use super::draft::{Draft, USUAL_PORTS};
+use super::draft::{DEFAULT_PORTS, Draft};
 use super::services::Container;
 use super::sidecars::{is_sidecar, started_server};
 use super::{has, servers};
-use locklab_real_core::server_name;
+use locklab_real::server_name;
 
 /// Parts of the names of images that speak a server's protocol, but keep no data.
 const PROXIES: &str = "proxy nginx traefik envoy pgpool pgcat bouncer odyssey socat router";
@@ -47,7 +47,7 @@ fn of_ports(service: &Service) -> impl Iterator<Item = &'static str> {
     let ports = entries.filter_map(|it| text(it).or_else(|| text(&it["target"])));
     let ports =
         ports.filter_map(|it| it.split('/').next()?.rsplit(':').next()?.parse::<i64>().ok());
-    let known = ports.filter_map(|port| USUAL_PORTS.iter().find(|it| it.1 == port));
+    let known = ports.filter_map(|port| DEFAULT_PORTS.iter().find(|it| it.1 == port));
     known.flat_map(|it| it.0.split(' '))
 }
 

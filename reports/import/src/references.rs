@@ -3,9 +3,10 @@
 //! A text has a placeholder in the place of each such value, which survives when the text is split,
 //! joined or passed through a Dockerfile. It is resolved to make a decision, and written as a reference.
 
+use super::error::Error;
 use super::words::quote;
-use locklab_real_core::application_test::parts;
-use locklab_real_core::secrets::{is_secret, secret_parts};
+use locklab_real::application_test::parts;
+use locklab_real::secrets::{is_secret, secret_parts};
 use toml::{Table, Value};
 
 /// Encloses the number of a placeholder. Unicode reserves it for internal use.
@@ -107,7 +108,7 @@ impl References {
     }
 
     /// Refuses a finished text that has a secret, unless the `public` text has it too.
-    pub(super) fn check(&self, text: &str, public: &str) -> Result<(), String> {
+    pub(super) fn check(&self, text: &str, public: &str) -> Result<(), Error> {
         for (origin, value) in &self.0 {
             let (name, secrets) = match origin {
                 Origin::Password(name, _) => (name, vec![value.clone()]),
@@ -126,9 +127,7 @@ impl References {
                 it.len() < 6 || it.chars().all(|it| it.is_lowercase() || "-_".contains(it))
             };
             if secrets.iter().any(|it| !is_name(it) && text.contains(it) && !public.contains(it)) {
-                return Err(format!(
-                    "app.toml would contain the secret in {name}, so it is not written\n  help: names, hosts, paths and a Dockerfile's text are copied; remove the secret from them, or change it"
-                ));
+                return Err(Error::Secret(name.clone()));
             }
         }
         Ok(())

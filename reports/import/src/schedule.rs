@@ -1,8 +1,9 @@
 //! When Compose starts, restarts and stops each program.
 
-use super::compose::{Project, Service, text};
+use super::compose::{Project, Service, is_optional, text};
 use super::draft::{Draft, Program};
-use locklab_sim::text::parse_duration;
+use locklab_contract::text::parse_duration;
+use serde_json::Value;
 
 /// A service with one of these words in its name runs once, unless it always restarts.
 const ONE_SHOT: [&str; 9] = [
@@ -29,14 +30,9 @@ pub(super) fn schedule(
     let is_service = |service: &Service| {
         restart(service).is_some_and(|it| ["always", "unless-stopped", "any"].contains(&&*it))
     };
-    let is_awaited = |service: &Service| {
-        let mut all = project.services.iter().flat_map(Service::dependencies);
-        all.any(|(name, it)| {
-            *name == service.name && it["condition"] == "service_completed_successfully"
-        })
-    };
+    programs.iter_mut().for_each(|(service, it)| tolerate_failure(project, service, it, draft));
     let runs_once = |service: &Service| {
-        is_awaited(service)
+        !waits_for(project, service).is_empty()
             || !is_service(service)
                 && service.name.split(['-', '_', '.']).any(|it| ONE_SHOT.contains(&it))
     };
@@ -81,6 +77,27 @@ pub(super) fn schedule(
         draft.workers.push(worker);
     }
     super::start_order::translate(project, draft);
+}
+
+/// The entries of `depends_on` that wait for the end of a service.
+fn waits_for<'a>(project: &'a Project, service: &Service) -> Vec<&'a Value> {
+    let all = project.services.iter().flat_map(Service::dependencies);
+    let own = all.filter(|(name, _)| **name == service.name).map(|it| it.1);
+    own.filter(|it| it["condition"] == "service_completed_successfully").collect()
+}
+
+/// Compose only warns if a service fails that all others wait for with `required: false`.
+fn tolerate_failure(
+    project: &Project,
+    service: &Service,
+    program: &mut Program,
+    draft: &mut Draft,
+) {
+    let waits = waits_for(project, service);
+    if !waits.is_empty() && waits.into_iter().all(is_optional) {
+        program.command.splice(0..0, ["sh", "-c", r#""$@" || true"#, "sh"].map(str::to_owned));
+        draft.note(format!("{} may fail, because no service requires it.", service.name));
+    }
 }
 
 /// Docker takes 0 for no limit.

@@ -2,7 +2,7 @@
 
 use super::draft::{Draft, EnvFile, Variables};
 use super::references::Origin;
-use locklab_real_core::application_test::env_file;
+use locklab_real::application_test::env_file::{self, FileError, ValueError};
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -25,7 +25,7 @@ impl Scope {
     }
 
     /// Adds the variables of files. Those that it already has take precedence, and then the last file.
-    pub(super) fn add(&mut self, files: &[PathBuf], draft: &mut Draft) -> Result<(), String> {
+    pub(super) fn add(&mut self, files: &[PathBuf], draft: &mut Draft) -> Result<(), FileError> {
         let mut values = Variables::new();
         let mut without_directory = Variables::new();
         for file in files {
@@ -56,7 +56,7 @@ impl Scope {
     }
 
     /// Replaces the variables of a text by placeholders.
-    pub(super) fn interpolate(&self, text: &str, draft: &mut Draft) -> Result<String, String> {
+    pub(super) fn interpolate(&self, text: &str, draft: &mut Draft) -> Result<String, ValueError> {
         let mut unset = Vec::new();
         let mut later = Variables::new();
         let value = env_file::expand(text, &|name| self.values.get(name).cloned(), &mut unset)?;
@@ -80,7 +80,7 @@ impl Scope {
         files: &[EnvFile],
         env: &mut Variables,
         draft: &mut Draft,
-    ) -> Result<Variables, String> {
+    ) -> Result<Variables, FileError> {
         let mut values = Variables::new();
         let needed = RefCell::new(Variables::new());
         let lookup = |name: &str| {

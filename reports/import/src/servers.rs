@@ -7,8 +7,8 @@ use super::has;
 use super::references::Origin;
 use super::sidecars::PROGRAMS;
 use super::words::{Dialect, split};
-use locklab_real_core::application_test::parts::parameter;
-use locklab_real_core::{recipe, server_name};
+use locklab_real::application_test::parts::parameter;
+use locklab_real::{recipe, server_name};
 use percent_encoding::percent_decode_str;
 use std::path::Path;
 
@@ -52,7 +52,7 @@ const IRRELEVANT: &str = "PGDATA PGUSER POSTGRES_HOST_AUTH_METHOD ALLOW_EMPTY_PA
 const OWN_OPTIONS: [&str; 6] =
     ["bind", "dir", "daemonize", "logfile", "loglevel", "protected-mode"];
 
-const INIT_DIRECTORY: &str = "/docker-entrypoint-initdb.d";
+pub(super) const INIT_DIRECTORY: &str = "/docker-entrypoint-initdb.d";
 
 /// A service is one process, so an image such as `redis-sentinel` does not stand for a whole cluster.
 pub(super) fn of_product(image: &Image) -> Option<String> {
@@ -152,7 +152,8 @@ fn take_port(config: &str, words: &mut Vec<String>, image: &Image, draft: &Draft
 pub(super) fn of_image(
     config: String,
     hosts: Vec<String>,
-    (service, mut image): (&Service, Image),
+    service: &Service,
+    mut image: Image,
     draft: &mut Draft,
 ) -> Server {
     let mut words = arguments(service, &image, draft);

@@ -4,6 +4,7 @@ use super::build::Build;
 use super::compose::{self, Project, Service, Volume, list, text};
 use super::dockerfile::{self, Image, Request};
 use super::draft::{Draft, EnvFile, Program, Variables};
+use super::error::Error;
 use super::files::normal;
 use super::schedule::schedule;
 use super::{dropped, has, program, recognition, servers, start_order};
@@ -57,7 +58,7 @@ impl Container<'_> {
     }
 }
 
-pub(super) fn translate(project: &Project, draft: &mut Draft) -> Result<(), String> {
+pub(super) fn translate(project: &Project, draft: &mut Draft) -> Result<(), Error> {
     let mut built = Vec::new();
     let mut containers = Vec::new();
     for service in &project.services {
@@ -92,12 +93,11 @@ fn container<'a>(
     service: &'a Service,
     built: &mut Vec<Built>,
     draft: &mut Draft,
-) -> Result<Option<Container<'a>>, String> {
+) -> Result<Option<Container<'a>>, Error> {
     let name = &service.name;
     let count = text(&service.keys["deploy"]["replicas"]).or(service.text("scale"));
     let count = count.map_or(Ok(1), |it| it.parse::<u32>());
-    let count = count
-        .map_err(|_| format!("the number of replicas of the service `{name}` is not a number"))?;
+    let count = count.map_err(|_| Error::Replicas(name.clone()))?;
     if count == 0 || !project.selects(service) {
         let why = if count == 0 {
             "it has no replicas"
@@ -111,7 +111,7 @@ fn container<'a>(
     let (mut image, build) = image.unwrap_or_else(|| (Image::published(""), None));
     configure(&mut image, service, draft)?;
     let env_files = service.env_files(draft)?;
-    let of_files = add_variables(&mut image, (project, service), &env_files, draft)?;
+    let of_files = add_variables(&mut image, project, service, &env_files, draft)?;
     let hosts = project.hosts(service);
     Ok(Some(Container { service, hosts, image, build, env_files, of_files, count }))
 }
@@ -122,7 +122,7 @@ fn add_server(project: &Project, container: Container<'_>, config: String, draft
     dropped::note_server_keys(service, count, draft);
     start_order::note_server(project, service, &image, draft);
     image.env.extend(of_files);
-    let mut server = servers::of_image(config, hosts, (service, image), draft);
+    let mut server = servers::of_image(config, hosts, service, image, draft);
     server.published = service.moved_port();
     // Of two alike, the first keeps the usual host name.
     let position = if server.hosts.contains(&server.config) { 0 } else { draft.servers.len() };
@@ -172,12 +172,11 @@ fn image(
     service: &Service,
     built: &mut Vec<Built>,
     draft: &mut Draft,
-) -> Result<Option<(Image, Option<usize>)>, String> {
+) -> Result<Option<(Image, Option<usize>)>, Error> {
     let name = service.text("image");
     let alike = project.services.iter().filter(|it| name.is_some() && it.text("image") == name);
     let Some(request) = [service].into_iter().chain(alike).find_map(Service::build) else {
-        let name =
-            name.ok_or(format!("the service `{}` has neither `image` nor `build`", service.name))?;
+        let name = name.ok_or(Error::NoImage(service.name.clone()))?;
         return Ok(Some((Image::published(&name), None)));
     };
     if request.inline.is_none() && !request.file.is_file() {
@@ -199,7 +198,7 @@ fn image(
 }
 
 /// Applies the keys of a service that override its image.
-fn configure(image: &mut Image, service: &Service, draft: &mut Draft) -> Result<(), String> {
+fn configure(image: &mut Image, service: &Service, draft: &mut Draft) -> Result<(), Error> {
     if let Some(entrypoint) = service.words("entrypoint", draft)? {
         image.entrypoint = entrypoint;
         image.command = Vec::new();
@@ -222,10 +221,11 @@ fn configure(image: &mut Image, service: &Service, draft: &mut Draft) -> Result<
 /// Adds a service's `environment` to its image. Returns the variables that come from its files instead.
 fn add_variables(
     image: &mut Image,
-    (project, service): (&Project, &Service),
+    project: &Project,
+    service: &Service,
     files: &[EnvFile],
     draft: &mut Draft,
-) -> Result<Variables, String> {
+) -> Result<Variables, Error> {
     let name = &service.name;
     let stated = &service.keys["environment"];
     let mut env = compose::variables(stated);

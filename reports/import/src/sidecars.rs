@@ -4,7 +4,7 @@ use super::dockerfile::Image;
 use super::files::normal;
 use super::has;
 use super::references::MARK;
-use locklab_real_core::server_name;
+use locklab_real::server_name;
 
 /// The words that start a server.
 pub(super) const PROGRAMS: &str = "exec docker-entrypoint.sh redis-server valkey-server postgres mysqld mariadbd mongod memcached";

@@ -1,10 +1,10 @@
 //! Turns `depends_on` and `healthcheck` into the `start_after` and `health_check` of workers.
 
-use super::compose::{Project, Service, boolean, list, text};
+use super::compose::{Project, Service, boolean, is_optional, list, text};
 use super::dockerfile::Image;
 use super::draft::{Draft, shell};
 use super::has;
-use locklab_sim::text::parse_duration;
+use locklab_contract::text::parse_duration;
 use std::collections::{BTreeMap, BTreeSet};
 use toml::Table;
 
@@ -26,6 +26,8 @@ pub(super) struct HealthCheck {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Condition {
     Started,
+    /// The service also starts if the other turns out to be unhealthy.
+    PreferablyHealthy,
     Healthy,
     Completed,
 }
@@ -68,6 +70,7 @@ impl HealthCheck {
 fn dependencies(service: &Service) -> impl Iterator<Item = (&str, Condition)> {
     service.dependencies().map(|(name, keys)| {
         let condition = match keys["condition"].as_str() {
+            Some("service_healthy") if is_optional(keys) => Condition::PreferablyHealthy,
             Some("service_healthy") => Condition::Healthy,
             Some("service_completed_successfully") => Condition::Completed,
             _ => Condition::Started,
@@ -103,6 +106,12 @@ fn start_after(name: &str, conditions: &Conditions<'_>, draft: &mut Draft) -> Ta
         };
         let state = match condition {
             Condition::Started => "started",
+            Condition::PreferablyHealthy => {
+                draft.note(format!(
+                    "{name} does not wait until {other} is healthy, because it does not require it."
+                ));
+                "started"
+            }
             Condition::Healthy if worker.health_check.command.is_empty() => {
                 draft.note(format!(
                     "{name} does not wait until {other} is healthy, because the project has no health check for it. Add a `health_check`."
@@ -149,7 +158,7 @@ pub(super) fn note_server(project: &Project, service: &Service, image: &Image, d
         draft.note(format!("{name} is a server, so it starts without waiting for {other}."));
     }
     let mut all = project.services.iter().flat_map(dependencies);
-    let is_awaited = all.any(|it| it == (name.as_str(), Condition::Healthy));
+    let is_awaited = all.any(|it| it.0 == name && it.1 != Condition::Started);
     let command = image.health_check.command.join(" ").to_lowercase();
     let is_readiness = READINESS.iter().any(|it| command.contains(it)) || has(&command, "nc");
     if is_awaited && !command.is_empty() && !is_readiness {

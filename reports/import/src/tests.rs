@@ -162,3 +162,45 @@ fn a_dropped_key_has_a_note_unless_it_changes_nothing() {
     );
     assert_eq!(result.notes, [""; 0]);
 }
+
+#[test]
+fn an_optional_dependency_cannot_keep_a_worker_from_starting() {
+    for (required, command, start_after) in [
+        (false, json!(["sh", "-c", r#""$@" || true"#, "sh", "work"]), Value::Null),
+        (true, json!(["work"]), json!({ "web": "healthy" })),
+    ] {
+        let services = format!(
+            "a: {{WORKER, depends_on: {{
+                warmer: {{condition: service_completed_successfully, required: {required}}},
+                web: {{condition: service_healthy, required: {required}}} }} }},
+             warmer: {{WORKER}}, web: {{WORKER, healthcheck: {{test: ask}}}}"
+        );
+        let result = import(&services, &[]);
+        assert_eq!(app(&result)["setup"][0]["command"], command);
+        assert_eq!(app(&result)["worker"][0]["start_after"], start_after);
+        assert_eq!(has_note(&result, "warmer may fail"), !required);
+    }
+}
+
+#[test]
+fn unknown_values_and_keys_outside_the_services_have_notes_without_passwords() {
+    let result = import(
+        "a: {WORKER, restart: sometimes, volumes: [{type: tmpfs, target: /a}], depends_on: {db: {condition: up}}},
+         db: {image: mysql, command: --password=pear, volumes: ['./dump:/var/lib/mysql/dump']}",
+        &[
+            ("dump", ""),
+            ("compose.override.yaml", "{volumes: {v: {external: true}}, networks: {n: {internal: true}}}"),
+        ],
+    );
+    for phrase in [
+        "`restart: sometimes` of a",
+        "`volumes.type: tmpfs` of a",
+        "`depends_on.db.condition: up` of a",
+        "db does not get /var/lib/mysql/dump",
+        "`volumes.v.external` is not",
+        "`networks.n.internal` is not",
+        "db starts without `--password=***password***`",
+    ] {
+        assert!(has_note(&result, phrase), "{phrase}: {:?}", result.notes);
+    }
+}

@@ -21,12 +21,9 @@ struct Lexer<'a> {
     dialect: Dialect,
 }
 
+/// A pattern such as `dist/*.whl` stays one, and an option such as `--only=a,b` stays readable.
 pub(super) fn quote(word: &str) -> String {
-    let is_plain = |it: char| it.is_ascii_alphanumeric() || "-_./=:,@+*".contains(it);
-    match !word.is_empty() && word.chars().all(is_plain) {
-        true => word.to_owned(),
-        false => format!("'{}'", word.replace('\'', r"'\''")),
-    }
+    locklab_scenarios::shell::quote(word, &['*', '=', ','])
 }
 
 /// The words of a text. It is `None` if they cannot be known without running something.

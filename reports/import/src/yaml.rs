@@ -28,21 +28,31 @@ struct Reader<'a> {
     line: usize,
 }
 
-pub(super) fn documents(text: &str) -> Result<Vec<Node>, String> {
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Error {
+    #[error(transparent)]
+    Syntax(granit_parser::ScanError),
+    #[error("line {line}: the key `{key}` occurs twice; remove one")]
+    DuplicateKey { line: usize, key: String },
+    #[error("line {line}: {why}")]
+    Unsupported { line: usize, why: &'static str },
+}
+
+pub(super) fn documents(text: &str) -> Result<Vec<Node>, Error> {
     let parser = Parser::new_from_str(text);
     let mut reader = Reader { parser, anchors: BTreeMap::new(), size: 0, line: 1 };
     std::iter::from_fn(|| reader.node(0, false).transpose()).collect()
 }
 
 impl<'a> Reader<'a> {
-    fn fail<T>(&self, why: &str) -> Result<T, String> {
-        Err(format!("line {}: {why}", self.line))
+    fn fail<T>(&self, why: &'static str) -> Result<T, Error> {
+        Err(Error::Unsupported { line: self.line, why })
     }
 
     /// The start of the next node, unless its collection or the file ends.
-    fn event(&mut self) -> Result<Option<Event<'a>>, String> {
+    fn event(&mut self) -> Result<Option<Event<'a>>, Error> {
         while let Some(next) = self.parser.next_event() {
-            let (event, span) = next.map_err(|why| why.to_string())?;
+            let (event, span) = next.map_err(Error::Syntax)?;
             self.line = span.start.line();
             match event {
                 Event::SequenceEnd { .. } | Event::MappingEnd { .. } => break,
@@ -53,7 +63,7 @@ impl<'a> Reader<'a> {
         Ok(None)
     }
 
-    fn node(&mut self, depth: usize, is_key: bool) -> Result<Option<Node>, String> {
+    fn node(&mut self, depth: usize, is_key: bool) -> Result<Option<Node>, Error> {
         let Some(event) = self.event()? else { return Ok(None) };
         let mut node = Node::default();
         let start = self.size;
@@ -101,14 +111,14 @@ impl<'a> Reader<'a> {
         Ok(Some(node))
     }
 
-    fn mapping(&mut self, depth: usize) -> Result<Node, String> {
+    fn mapping(&mut self, depth: usize) -> Result<Node, Error> {
         let mut node = Node::default();
         let mut map = Map::new();
         let mut seen = BTreeSet::new();
         while let Some(key) = self.node(depth, true)? {
             let Value::String(key) = key.value else { return self.fail("a key must be text") };
             if !seen.insert(key.clone()) && key != "<<" {
-                return self.fail(&format!("the key `{key}` occurs twice; remove one"));
+                return Err(Error::DuplicateKey { line: self.line, key });
             }
             let item = self.node(depth, false)?.unwrap_or_default();
             node.height = node.height.max(item.height + 1);

@@ -17,7 +17,7 @@ use std::time::Duration;
 const LOOK: Duration = Duration::from_millis(50);
 
 /// So much of what a trial says is read, in bytes.
-const MOST_SAID: u64 = 16 * 1024 * 1024;
+const MAX_OUTPUT: u64 = 16 * 1024 * 1024;
 
 /// The exit code of a trial that cannot be made.
 const BAD_TASK: i32 = 2;
@@ -133,7 +133,7 @@ fn last_told(said: &mut File) -> Option<Trial> {
 fn text_of(file: &mut File) -> String {
     let mut bytes = Vec::new();
     let read =
-        file.seek(SeekFrom::Start(0)).and_then(|_| file.take(MOST_SAID).read_to_end(&mut bytes));
+        file.seek(SeekFrom::Start(0)).and_then(|_| file.take(MAX_OUTPUT).read_to_end(&mut bytes));
     // What cannot be read was not said.
     read.map(|_| String::from_utf8_lossy(&bytes).into_owned()).unwrap_or_default()
 }

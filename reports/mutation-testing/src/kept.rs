@@ -4,7 +4,7 @@
 
 use super::score::{SCHEMA, Score};
 use super::trial::TrialTask;
-use locklab_protocols::stable_hash::StableHasher;
+use locklab_contract::stable_hash::StableHasher;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;

@@ -1,5 +1,6 @@
 //! The layout of a source tree: Locklab's own, or a user's crate.
 
+use super::error::TreeError;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -34,15 +35,9 @@ impl Layout {
     /// # Errors
     ///
     /// If this is neither Locklab's tree nor that of a package with a library.
-    pub(super) fn of(tree: &Path) -> Result<Self, String> {
+    pub(super) fn of(tree: &Path) -> Result<Self, TreeError> {
         let manifest = tree.join("Cargo.toml");
-        let no_tree = |why: String| {
-            let name = manifest.display();
-            format!(
-                "cannot read `{name}`: {why}; run `mutants` in the source tree of Locklab or of \
-                 your own lock, or pass --tree"
-            )
-        };
+        let no_tree = |why| TreeError::NoTree { manifest: manifest.clone(), why };
         let text = fs::read_to_string(&manifest).map_err(|error| no_tree(error.to_string()))?;
         let read: toml::Table =
             text.parse().map_err(|error: toml::de::Error| no_tree(error.to_string()))?;
@@ -121,7 +116,7 @@ mod tests {
         let own = Layout::of(&tree("examples/row-lock")).expect("this is one");
         assert_eq!((own.is_own(), own.program.as_str()), (true, "row-lock"));
         assert_eq!(own.planted(), "src/planted.rs");
-        assert!(Layout::of(Path::new("/nowhere")).unwrap_err().contains("--tree"));
+        assert!(Layout::of(Path::new("/nowhere")).unwrap_err().to_string().contains("--tree"));
     }
 
     #[test]

@@ -8,7 +8,7 @@
 //! A mutant is a patch ([`patch`]), so the locks contain no mutation code. Building each separately
 //! would take hours. Each patch therefore guards its change with a switch,
 //! `crate::planted::is("T5")`, that exists only in a *copy* of the source tree ([`tree`]). All
-//! non-overlapping patches are applied to that copy and built together ([`build_folder`]), and an
+//! non-overlapping patches are applied to that copy and built together ([`build_directory`]), and an
 //! environment variable selects the active mutant.
 //!
 //! A *trial* ([`trial`]) runs the catalogue, fixed-length searches from several seeds, and the
@@ -17,7 +17,8 @@
 //! Markdown ([`record`]).
 
 pub mod attempt;
-pub mod build_folder;
+pub mod build_directory;
+pub mod error;
 pub mod kept;
 mod layout;
 pub mod patch;

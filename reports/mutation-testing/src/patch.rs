@@ -24,23 +24,23 @@
 //! Mutants for the storage or for several families are in `scenarios/mutants/`. Your own crate
 //! keeps them in `mutants/`.
 
+use super::error::{HeaderError, TreeError};
 use super::layout::Layout;
 use diffy::Patch;
 use diffy::patch_set::{FileOperation, ParseOptions, PatchSet};
-use locklab_scenarios::catalogue;
-use locklab_scenarios::program;
+use locklab_scenarios::{catalogue, program};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 /// The folder, below the tree, of the patches that are about no family of locks alone.
-pub const FOLDER: &str = "scenarios/mutants";
+pub(crate) const FOLDER: &str = "scenarios/mutants";
 
 /// The directory of the built-in locks. Each `GROUP/FAMILY` in it may have a directory `mutants`.
 const FAMILIES: &str = "protocols/locks";
 
 /// The folders of a tree in which patches are: the general one, and those of the families.
-fn folders(tree: &Path) -> Result<Vec<PathBuf>, String> {
+fn folders(tree: &Path) -> Result<Vec<PathBuf>, TreeError> {
     if Layout::of(tree)?.is_own() {
         return Ok(vec![tree.join("mutants")]);
     }
@@ -93,14 +93,14 @@ pub struct Mutant {
 }
 
 /// Lists a directory.
-fn entries(directory: &Path) -> Result<Vec<PathBuf>, String> {
-    let unread = |error| format!("cannot read `{}`: {error}", directory.display());
-    let entries = std::fs::read_dir(directory).map_err(unread)?;
-    entries.map(|entry| entry.map(|entry| entry.path()).map_err(unread)).collect()
+fn entries(directory: &Path) -> Result<Vec<PathBuf>, TreeError> {
+    let entries =
+        std::fs::read_dir(directory).and_then(|all| all.map(|it| Ok(it?.path())).collect());
+    entries.map_err(TreeError::io("read", directory))
 }
 
 /// Lists the patches in a directory.
-fn patches(directory: &Path) -> Result<Vec<PathBuf>, String> {
+fn patches(directory: &Path) -> Result<Vec<PathBuf>, TreeError> {
     let mut paths = entries(directory)?;
     paths.retain(|path| path.extension().is_some_and(|extension| extension == "patch"));
     Ok(paths)
@@ -111,19 +111,18 @@ fn patches(directory: &Path) -> Result<Vec<PathBuf>, String> {
 /// # Errors
 ///
 /// One sentence: which file is wrong, and how.
-pub fn load(tree: &Path) -> Result<Vec<Mutant>, String> {
+pub fn load(tree: &Path) -> Result<Vec<Mutant>, TreeError> {
     let mut mutants: Vec<Mutant> = Vec::new();
     let mut paths = Vec::new();
     for folder in folders(tree)? {
         paths.extend(patches(&folder)?);
     }
     for path in paths {
-        let name = path.display();
-        let text = std::fs::read_to_string(&path)
-            .map_err(|error| format!("cannot read `{name}`: {error}"))?;
-        let mutant = Mutant::parse(&text).map_err(|wrong| format!("`{name}`: {wrong}"))?;
+        let text = std::fs::read_to_string(&path).map_err(TreeError::io("read", &path))?;
+        let invalid = |error| TreeError::Header { path: path.clone(), error };
+        let mutant = Mutant::parse(&text).map_err(invalid)?;
         if mutants.iter().any(|other| other.id == mutant.id) {
-            return Err(format!("`{name}`: duplicate mutant id {}", mutant.id));
+            return Err(invalid(HeaderError::DuplicateId(mutant.id)));
         }
         mutants.push(mutant);
     }
@@ -144,22 +143,17 @@ impl Mutant {
     /// # Errors
     ///
     /// Returns what is wrong with it.
-    pub fn parse(text: &str) -> Result<Self, String> {
-        let cut = text.find("\n--- ").ok_or("missing diff: no line begins with `--- `")?;
+    pub fn parse(text: &str) -> Result<Self, HeaderError> {
+        let cut = text.find("\n--- ").ok_or(HeaderError::MissingDiff)?;
         let (head, diff) = (&text[..cut], &text[cut + 1..]);
         let mut fields = fields(head)?;
         let mut take = |name: &str| fields.remove(name).filter(|value| !value.is_empty());
-        let mut needed =
-            |name: &str| take(name).ok_or(format!("missing header line `{name}: ...`"));
+        let mut needed = |name: &'static str| take(name).ok_or(HeaderError::MissingLine(name));
         let kind = match needed("kind")?.as_str() {
             "fault" => MutantKind::Fault,
             "benign" => MutantKind::Benign,
             "open" => MutantKind::Open,
-            other => {
-                return Err(format!(
-                    "unknown kind `{other}`; expected `fault`, `benign` or `open`"
-                ));
-            }
+            other => return Err(HeaderError::UnknownKind(other.to_owned())),
         };
         let (why, known) = match kind {
             MutantKind::Fault => (String::new(), needed("caught by")?),
@@ -178,17 +172,17 @@ impl Mutant {
             diff: diff.to_owned(),
         };
         if let Some((name, _)) = fields.pop_first() {
-            return Err(format!("unknown header line `{name}: ...`"));
+            return Err(HeaderError::UnknownLine(name));
         }
         mutant.look_up()?;
         Ok(mutant)
     }
 
     /// Names of other things must be names of something.
-    fn look_up(&self) -> Result<(), String> {
-        let shelf = program::locks();
+    fn look_up(&self) -> Result<(), HeaderError> {
+        let builtin = program::locks();
         for protocol in &self.protocols {
-            shelf.entry(protocol)?;
+            builtin.entry(protocol)?;
         }
         for scenario in &self.known {
             if !catalogue::contains(scenario) {
@@ -198,11 +192,11 @@ impl Mutant {
         }
         let switch = format!("crate::planted::is(\"{}\")", self.id);
         if !self.diff.contains(&switch) {
-            return Err(format!("its change is not guarded by `{switch}`"));
+            return Err(HeaderError::Unguarded(switch));
         }
         let others = self.diff.matches("planted::is(").count();
         if others != self.diff.matches(&switch).count() {
-            return Err("it uses the switch of another mutant".to_owned());
+            return Err(HeaderError::OtherSwitch);
         }
         Ok(())
     }
@@ -214,29 +208,31 @@ impl Mutant {
     /// If the patch does not apply: where, and why.
     pub fn changed(
         &self,
-        text_of: &mut dyn FnMut(&str) -> Result<String, String>,
-    ) -> Result<BTreeMap<String, String>, String> {
-        let id = &self.id;
+        text_of: &mut dyn FnMut(&str) -> Result<String, TreeError>,
+    ) -> Result<BTreeMap<String, String>, TreeError> {
+        let id = || self.id.clone();
         let mut changed = BTreeMap::new();
         for file in PatchSet::parse(&self.diff, ParseOptions::unidiff()) {
-            let file = file.map_err(|error| format!("{id} is not a unified diff: {error}"))?;
+            let file =
+                file.map_err(|error| TreeError::NoDiff { id: id(), why: error.to_string() })?;
             let operation = file.operation().strip_prefix(1);
             let FileOperation::Modify { original, .. } = &operation else {
-                return Err(format!(
-                    "{id} creates or removes a file; a mutant may only modify files"
-                ));
+                return Err(TreeError::CreatesFile(id()));
             };
             let Some(patch) = file.patch().as_text() else {
-                return Err(format!("{id} modifies `{original}`, which is not a text file"));
+                return Err(TreeError::NotText { id: id(), file: original.to_string() });
             };
             let before = text_of(original)?;
             let applied = applied(&before, patch);
-            let after =
-                applied.map_err(|why| format!("{id} does not apply to `{original}`: {why}"))?;
+            let after = applied.map_err(|why| TreeError::DoesNotApply {
+                id: id(),
+                file: original.to_string(),
+                why,
+            })?;
             changed.insert(original.to_string(), after);
         }
         if changed.is_empty() {
-            return Err(format!("{id} changes nothing"));
+            return Err(TreeError::ChangesNothing(id()));
         }
         Ok(changed)
     }
@@ -268,7 +264,7 @@ fn applied(before: &str, patch: &Patch<'_, str>) -> Result<String, String> {
 }
 
 /// The fields of a header, by their names.
-fn fields(head: &str) -> Result<BTreeMap<String, String>, String> {
+fn fields(head: &str) -> Result<BTreeMap<String, String>, HeaderError> {
     let mut fields: Vec<(String, String)> = Vec::new();
     for line in head.lines().filter(|line| !line.trim().is_empty()) {
         match (line.strip_prefix(' '), fields.last_mut()) {
@@ -279,7 +275,7 @@ fn fields(head: &str) -> Result<BTreeMap<String, String>, String> {
             _ => {
                 let (name, value) = line
                     .split_once(':')
-                    .ok_or(format!("invalid header line `{line}`; expected `name: ...`"))?;
+                    .ok_or_else(|| HeaderError::InvalidLine(line.to_owned()))?;
                 fields.push((name.to_owned(), value.trim().to_owned()));
             }
         }
@@ -325,18 +321,19 @@ caught by: calm
         let apply = |text: &str| mutant.changed(&mut |_| Ok(text.to_owned()));
         let changed = apply("zero\none\ntwo\nthree\n").expect("it applies");
         assert!(changed["f.rs"].contains("two if crate::planted"));
-        let wrong = apply("one\n2\nthree\n").unwrap_err();
+        let wrong = apply("one\n2\nthree\n").unwrap_err().to_string();
         assert_eq!(
             wrong,
             "T9 does not apply to `f.rs`: the context starting at `one` was not found"
         );
-        let twice = apply("one\ntwo\nthree\none\ntwo\nthree\n").unwrap_err();
+        let twice = apply("one\ntwo\nthree\none\ntwo\nthree\n").unwrap_err().to_string();
         assert!(twice.ends_with("occurs 2 times"), "{twice}");
     }
 
     #[test]
     fn what_is_missing_or_unknown_is_said() {
-        let wrong = |from: &str, to: &str| Mutant::parse(&GOOD.replace(from, to)).unwrap_err();
+        let wrong =
+            |from: &str, to: &str| Mutant::parse(&GOOD.replace(from, to)).unwrap_err().to_string();
         assert_eq!(wrong("source: here\n", ""), "missing header line `source: ...`");
         assert!(wrong("kind: fault", "kind: odd").contains("expected `fault`, `benign`"));
         assert!(wrong("protocols: ttl", "protocols: tll").contains("tll"));
@@ -357,7 +354,8 @@ caught by: calm
         assert!(faults >= 50 && benign >= 4, "{faults} and {benign} of {}", mutants.len());
         for mutant in &mutants {
             let mut text_of = |name: &str| {
-                std::fs::read_to_string(tree().join(name)).map_err(|error| error.to_string())
+                std::fs::read_to_string(tree().join(name))
+                    .map_err(TreeError::io("read", name.as_ref()))
             };
             if let Err(why) = mutant.changed(&mut text_of) {
                 panic!("{why}; write the patch `{}-*` anew", mutant.id);

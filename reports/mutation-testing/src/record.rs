@@ -4,6 +4,7 @@
 //! The output is independent of the machine. Real bugs that have since been fixed cannot be found
 //! by a run, so they are listed in `scenarios/mutants/bugs.toml`.
 
+use super::error::TreeError;
 use super::patch::{FOLDER, Mutant, MutantKind};
 use super::score::Score;
 use super::trial::Trial;
@@ -37,12 +38,11 @@ struct Bugs {
 /// # Errors
 ///
 /// One sentence: which file is wrong, and how.
-pub fn bugs(tree: &Path) -> Result<Vec<Bug>, String> {
+pub fn bugs(tree: &Path) -> Result<Vec<Bug>, TreeError> {
     let path = tree.join(FOLDER).join("bugs.toml");
-    let name = path.display();
-    let text =
-        std::fs::read_to_string(&path).map_err(|error| format!("cannot read `{name}`: {error}"))?;
-    let bugs: Bugs = toml::from_str(&text).map_err(|error| format!("`{name}`: {error}"))?;
+    let text = std::fs::read_to_string(&path).map_err(TreeError::io("read", &path))?;
+    let bugs: Bugs =
+        toml::from_str(&text).map_err(|error| TreeError::Bugs { path, error: Box::new(error) })?;
     Ok(bugs.bug)
 }
 

@@ -4,11 +4,11 @@ use super::patch::{Mutant, MutantKind};
 use super::trial::{Catch, CutOff, ModelTrial, SearchTrial, Trial};
 use locklab_formats::exit::Exit;
 use locklab_formats::tables::painted;
-use locklab_formats::terminal::{Terminal, TextStyle};
+use locklab_text::terminal::{Terminal, TextStyle};
 use serde::{Deserialize, Serialize};
 
 /// The name and the version of the format.
-pub const SCHEMA: &str = "locklab/mutants/1";
+pub(crate) const SCHEMA: &str = "locklab/mutants/1";
 
 /// The results for all mutants.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -71,12 +71,12 @@ impl MutantRow {
 
     /// Returns true if it is as its header says: a fault that was caught, or another one that was
     /// not.
-    pub fn is_fine(&self) -> bool {
+    pub(crate) fn is_fine(&self) -> bool {
         self.caught == (self.kind == MutantKind::Fault)
     }
 
     /// The command that shows its first catch in the program in which it is planted.
-    pub fn replay(&self) -> Option<String> {
+    pub(crate) fn replay(&self) -> Option<String> {
         let Catch { protocol, scenario, seed, .. } = self.trial.catalogue.catch.as_ref()?;
         let (id, program) = (&self.id, &self.program);
         let run = format!("run {scenario} --protocol {protocol} --seed {seed}");
@@ -112,7 +112,7 @@ impl MutantRow {
 
 impl Trial {
     /// Returns true if anything caught it, or it was cut off.
-    pub fn caught(&self) -> bool {
+    pub(crate) fn caught(&self) -> bool {
         self.cut_off.is_some() || self.catches().next().is_some()
     }
 
@@ -122,7 +122,7 @@ impl Trial {
     }
 
     /// The means that caught it.
-    pub fn catches(&self) -> impl Iterator<Item = &Catch> {
+    pub(crate) fn catches(&self) -> impl Iterator<Item = &Catch> {
         let model = self.model.as_ref().and_then(|model| model.catch.as_ref());
         let (catalogue, search) = (self.catalogue.catch.as_ref(), self.search.catch.as_ref());
         [catalogue, search, model].into_iter().flatten()
@@ -136,7 +136,7 @@ impl Trial {
 
 impl SearchTrial {
     /// The runs up to the finding, of so many of a hundred seeds; nothing where fewer had one.
-    pub fn percentile(&self, percent: usize) -> Option<u64> {
+    pub(crate) fn percentile(&self, percent: usize) -> Option<u64> {
         let mut runs: Vec<u64> = self.found.iter().map(|found| found.unwrap_or(u64::MAX)).collect();
         runs.sort_unstable();
         let place = (runs.len() * percent).div_ceil(100).checked_sub(1)?;
@@ -144,12 +144,12 @@ impl SearchTrial {
     }
 
     /// From how many seeds something was found.
-    pub fn times(&self) -> usize {
+    pub(crate) fn times(&self) -> usize {
         self.found.iter().flatten().count()
     }
 
     /// In a few words: median and 95th percentile.
-    pub fn words(&self) -> String {
+    pub(crate) fn words(&self) -> String {
         let (times, seeds) = (self.times(), self.found.len());
         if seeds == 0 {
             return "-".to_owned();
@@ -168,7 +168,7 @@ impl SearchTrial {
 
 impl CutOff {
     /// In a word.
-    pub fn name(&self) -> &'static str {
+    pub(crate) fn name(&self) -> &'static str {
         match self {
             Self::TimedOut => "time-out",
             Self::Aborted(_) => "abort",
@@ -186,7 +186,7 @@ impl CutOff {
 
 impl ModelTrial {
     /// In a few words.
-    pub fn words(&self) -> String {
+    pub(crate) fn words(&self) -> String {
         match &self.catch {
             None => format!("no ({} states)", self.states),
             // A random walk or a panic has no shortest counterexample.
@@ -284,7 +284,7 @@ impl Score {
     }
 
     /// In two lines.
-    pub fn summary(&self) -> String {
+    pub(crate) fn summary(&self) -> String {
         let (benign, faults): (Vec<&MutantRow>, Vec<&MutantRow>) =
             self.mutants.iter().partition(|row| row.kind == MutantKind::Benign);
         let caught = faults.iter().filter(|row| row.caught).count();

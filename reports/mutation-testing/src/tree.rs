@@ -1,16 +1,16 @@
 //! A copy of the source tree with a batch of non-overlapping patches applied.
 
+use super::error::TreeError;
 use super::layout::{Layout, PROGRAM, with_whole_paths};
 use super::patch::Mutant;
-use locklab_protocols::stable_hash::StableHasher;
+use locklab_contract::stable_hash::StableHasher;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::hash::Hasher;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 /// The variable that says what is planted.
-pub const VARIABLE: &str = "LOCKLAB_PLANTED";
+pub(crate) const VARIABLE: &str = "LOCKLAB_PLANTED";
 
 /// The module that knows it, which only the copy has.
 const PLANTED: &str = r#"//! Which mistake is planted.
@@ -40,7 +40,7 @@ pub struct Batch {
 /// # Errors
 ///
 /// If one does not apply to the tree itself.
-pub fn batches(tree: &Path, mutants: &[&Mutant]) -> Result<Vec<Batch>, String> {
+pub fn batches(tree: &Path, mutants: &[&Mutant]) -> Result<Vec<Batch>, TreeError> {
     let mut batches: Vec<Batch> = Vec::new();
     for mutant in mutants {
         let mut of_the_tree = |name: &str| read(&tree.join(name));
@@ -93,13 +93,13 @@ fn versioned(text: &str, package: &str, batch: usize) -> String {
     new
 }
 
-fn read(path: &Path) -> Result<String, String> {
-    fs::read_to_string(path).map_err(|error| format!("cannot read `{}`: {error}", path.display()))
+fn read(path: &Path) -> Result<String, TreeError> {
+    fs::read_to_string(path).map_err(TreeError::io("read", path))
 }
 
 impl Batch {
     /// Appends a line to a file of the copy.
-    fn append(&mut self, tree: &Path, file: &str, line: &str) -> Result<(), String> {
+    fn append(&mut self, tree: &Path, file: &str, line: &str) -> Result<(), TreeError> {
         let text = self.files.remove(file).map_or_else(|| read(&tree.join(file)), Ok)?;
         self.files.insert(file.to_owned(), format!("{text}\n{line}\n"));
         Ok(())
@@ -107,7 +107,7 @@ impl Batch {
 
     /// Adds what the copy has besides the patches: the module that knows what is planted, and manifests
     /// that make it a program of its own.
-    fn plant(&mut self, tree: &Path, layout: &Layout) -> Result<(), String> {
+    fn plant(&mut self, tree: &Path, layout: &Layout) -> Result<(), TreeError> {
         let lock_crates: BTreeSet<String> =
             self.files.keys().filter_map(|file| layout.lock_crate_of(file)).collect();
         for root in lock_crates {
@@ -120,7 +120,7 @@ impl Batch {
             let named = |name: &str| format!("[[bin]]\nname = \"{name}\"\n");
             let renamed = manifest.replace(&named("locklab"), &named(PROGRAM));
             if renamed == manifest {
-                return Err(format!("`{name}` has no `locklab` binary"));
+                return Err(TreeError::NoBinary(name.clone()));
             }
             self.files.insert(name.clone(), renamed);
         }
@@ -138,35 +138,31 @@ impl Batch {
     /// # Errors
     ///
     /// Those of the file system, and if this is no tree of Locklab.
-    pub fn write(&self, tree: &Path, copy: &Path) -> Result<(), String> {
+    pub(crate) fn write(&self, tree: &Path, copy: &Path) -> Result<(), TreeError> {
         let mut kept = BTreeSet::new();
         for name in sources(tree)? {
             let path = copy.join(&name);
             let text = match name.to_str().and_then(|name| self.files.get(name)) {
                 Some(text) => text.clone().into_bytes(),
-                None => fs::read(tree.join(&name)).map_err(|error| failed(&name, &error))?,
+                None => fs::read(tree.join(&name)).map_err(TreeError::io("copy", &name))?,
             };
-            put(&path, &text).map_err(|error| failed(&path, &error))?;
+            put(&path, &text).map_err(TreeError::io("copy", &path))?;
             kept.insert(path);
         }
         for (name, text) in &self.files {
             let path = copy.join(name);
-            put(&path, text.as_bytes()).map_err(|error| failed(&path, &error))?;
+            put(&path, text.as_bytes()).map_err(TreeError::io("copy", &path))?;
             kept.insert(path);
         }
         let mut there = Vec::new();
-        walk(copy, Path::new(""), &mut there).map_err(|error| failed(copy, &error))?;
+        walk(copy, Path::new(""), &mut there).map_err(TreeError::io("copy", copy))?;
         for name in there.into_iter().map(|name| copy.join(name)) {
             if !kept.contains(&name) {
-                fs::remove_file(&name).map_err(|error| failed(&name, &error))?;
+                fs::remove_file(&name).map_err(TreeError::io("copy", &name))?;
             }
         }
         Ok(())
     }
-}
-
-fn failed(path: &Path, error: &io::Error) -> String {
-    format!("cannot copy `{}`: {error}", path.display())
 }
 
 /// Writes a file that is not like that already.
@@ -186,7 +182,7 @@ fn put(path: &Path, text: &[u8]) -> io::Result<()> {
 /// # Errors
 ///
 /// Those of the file system, and if this is no tree of Locklab.
-pub fn source_hash(tree: &Path, written: &[&Path]) -> Result<u64, String> {
+pub fn source_hash(tree: &Path, written: &[&Path]) -> Result<u64, TreeError> {
     let written: Vec<PathBuf> =
         written.iter().filter_map(|path| fs::canonicalize(path).ok()).collect();
     let mut hasher = StableHasher::default();
@@ -194,19 +190,19 @@ pub fn source_hash(tree: &Path, written: &[&Path]) -> Result<u64, String> {
         let path = tree.join(&name);
         if !fs::canonicalize(&path).is_ok_and(|path| written.contains(&path)) {
             hasher.write(name.as_os_str().as_encoded_bytes());
-            hasher.write(&fs::read(&path).map_err(|error| failed(&name, &error))?);
+            hasher.write(&fs::read(&path).map_err(TreeError::io("copy", &name))?);
         }
     }
     Ok(hasher.finish())
 }
 
 /// The sources of the tree: its manifest, its lock file, and its members.
-fn sources(tree: &Path) -> Result<Vec<PathBuf>, String> {
+fn sources(tree: &Path) -> Result<Vec<PathBuf>, TreeError> {
     let layout = Layout::of(tree)?;
     let mut files = vec![PathBuf::from("Cargo.toml"), PathBuf::from("Cargo.lock")];
     for member in &layout.members {
         walk(tree, Path::new(member), &mut files)
-            .map_err(|error| failed(Path::new(member), &error))?;
+            .map_err(TreeError::io("copy", Path::new(member)))?;
     }
     // A member may stand in the folder of another one.
     files.sort();
@@ -289,6 +285,6 @@ mod tests {
     #[test]
     fn what_is_no_tree_is_said() {
         let wrong = Batch::default().write(Path::new("/nowhere"), Path::new("/nowhere/copy"));
-        assert!(wrong.unwrap_err().contains("your own lock, or pass --tree"));
+        assert!(wrong.unwrap_err().to_string().contains("your own lock, or pass --tree"));
     }
 }

@@ -6,17 +6,17 @@
 //! search, a violated guarantee in a model, or a panic.
 
 use indicatif::ProgressBar;
+use locklab_contract::model::ModelSize;
+use locklab_contract::text::UsageError;
 use locklab_models::defaults::{combined_models, walk_steps};
 use locklab_models::{CheckOutcome, Limits, ModelCheck, model_checks};
-use locklab_protocols::model::ModelSize;
 use locklab_scenarios::any_lock::AnyLock;
-use locklab_scenarios::catalogue;
 use locklab_scenarios::judge::{Assessment, Cell, Expectations, Judgement, Totals, judge};
-use locklab_scenarios::program;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::search::first_finding;
-use locklab_scenarios::sim::Recording;
+use locklab_scenarios::{catalogue, program};
+use locklab_sim::Recording;
 use serde::{Deserialize, Serialize};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -133,23 +133,23 @@ pub struct ModelTrial {
 }
 
 impl TrialTask {
-    /// Makes the trial. `told` hears of it after each part, the last included.
+    /// Runs the trial, and calls `on_progress` after each part, including the last.
     ///
     /// # Errors
     ///
     /// If a lock is not known.
-    pub fn run(&self, mut told: impl FnMut(&Trial)) -> Result<Trial, String> {
-        let shelf = program::locks();
-        let registry = shelf.only(&self.protocols)?;
+    pub fn run(&self, mut on_progress: impl FnMut(&Trial)) -> Result<Trial, UsageError> {
+        let builtin = program::locks();
+        let registry = builtin.only(&self.protocols)?;
         let mut scenarios = catalogue::all();
         scenarios.sort_by_key(|scenario| !self.known.contains(&scenario.name));
         let catalogue = self.try_all(&registry, &scenarios);
         let mut trial = Trial { catalogue, ..Trial::default() };
-        told(&trial);
+        on_progress(&trial);
         trial.search = self.seek(&registry);
-        told(&trial);
+        on_progress(&trial);
         trial.model = self.check();
-        told(&trial);
+        on_progress(&trial);
         Ok(trial)
     }
 
@@ -188,12 +188,13 @@ impl TrialTask {
                 break;
             }
             *runs += 1;
-            let run = || lock.run(scenario, seed, Recording::Nothing);
-            let outcome = match catch_unwind(AssertUnwindSafe(run)) {
-                Ok(outcome) => outcome,
+            let run =
+                || Totals::examined(&*lock, scenario, lock.run(scenario, seed, Recording::Nothing));
+            let run = match catch_unwind(AssertUnwindSafe(run)) {
+                Ok(run) => run,
                 Err(panic) => return Some(catch("panic".to_owned(), seed, &said(&*panic))),
             };
-            totals = totals.merge(Totals::of(outcome));
+            totals = totals.merge(run);
             let cells = judge(&expectations, &totals);
             let missed = seed == self.seeds && self.seeds >= ALL_SEEDS;
             if missed && cells.iter().any(|cell| is_wrong(cell, true)) {

@@ -1,15 +1,16 @@
 //! Saves the failures of a test, and replays them the next time.
 
 use super::campaign::PLAIN;
+use super::failure::Failure;
 use super::process::Caller;
-use locklab_real_core::VirtualLibrary;
-use locklab_real_core::campaign::Observer;
-use locklab_real_core::library_test::TestArtifact;
-use locklab_scenarios::test_report::{TestFinding, TestReport};
+use locklab_real::VirtualLibrary;
+use locklab_real::campaign::{Observer, ReplayLimits};
+use locklab_real::library_test::TestArtifact;
+use locklab_scenarios::input::free_path;
+use locklab_test_report::{TestFinding, TestReport};
 use locklab_text::accepted::Accepted;
 use locklab_text::test_report;
 use locklab_text::visible::visible_path;
-use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::{fs, io};
@@ -36,50 +37,46 @@ impl<'a> Findings<'a> {
     }
 
     /// Fails with the story of the first saved failure that still occurs.
-    pub(super) fn replay_saved(&self) -> Result<(), String> {
+    pub(super) fn replay_saved(&self) -> Result<(), Failure> {
         let root = self.caller.regressions();
         let entries = match fs::read_dir(&root) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
             other => other.and_then(|all| all.map(|it| Ok(it?.path())).collect()),
         };
         let mut directories: Vec<PathBuf> =
-            entries.map_err(|error| format!("cannot read `{}`: {error}", visible_path(&root)))?;
+            entries.map_err(|error| Failure::Regressions { directory: root, error })?;
         directories.sort();
         directories.iter().try_for_each(|directory| self.replay(directory))
     }
 
-    fn replay(&self, directory: &Path) -> Result<(), String> {
+    fn replay(&self, directory: &Path) -> Result<(), Failure> {
         let name = visible_path(directory);
-        let unusable = |why: &dyn Display| {
-            format!(
-                "cannot replay the saved failure `{name}`: {why}\n  help: if it no longer applies \
-                 to this lock, delete its directory"
-            )
-        };
-        let Some(artifact) = TestArtifact::load(directory).map_err(|why| unusable(&why))? else {
+        let unusable = |error| Failure::Replay { directory: directory.to_owned(), error };
+        let Some(artifact) = TestArtifact::load(directory).map_err(|why| unusable(why.into()))?
+        else {
             return Ok(());
         };
-        let replay = artifact.replay(self.library).map_err(|why| unusable(&why))?;
+        let is_accepted = |finding: &TestFinding| self.is_accepted(finding);
+        let limits = ReplayLimits::new(None, None, &|_, _| {}).accepting(&is_accepted);
+        let replay = artifact.replay(self.library, &limits).map_err(|why| unusable(why.into()))?;
         match replay.finding {
             Some(finding) if self.is_accepted(&finding) => Ok(()),
             Some(mut finding) => {
                 finding.replay = self.caller.command();
                 let text = test_report::finding(&self.library.programs().library, &finding, &PLAIN);
-                Err(format!("{text}\nThis is the saved failure `{name}`."))
+                Err(Failure::NotPassed {
+                    report: format!("{text}\nThis is the saved failure `{name}`."),
+                })
             }
             None if replay.is_exercised => Ok(()),
-            None => Err(unusable(&format!("it no longer exercises {}", artifact.guarantee))),
+            None => Err(unusable(format!("it no longer exercises {}", artifact.guarantee).into())),
         }
     }
 
     /// Writes a new directory, so that an earlier bug with the same name stays a regression test.
     fn write(&self, finding: &TestFinding, artifact: &TestArtifact) -> io::Result<PathBuf> {
         let root = self.caller.regressions();
-        let (mut directory, mut number) = (root.join(finding.id()), 1);
-        while directory.exists() {
-            number += 1;
-            directory = root.join(format!("{}-{number}", finding.id()));
-        }
+        let directory = free_path(&root.join(finding.id()), |it| !it.exists());
         fs::create_dir_all(&directory)?;
         fs::write(directory.join("scenario.toml"), artifact.scenario())?;
         artifact.save(&directory, self.library).map(|()| directory)

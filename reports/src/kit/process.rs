@@ -3,9 +3,10 @@
 //! A client is this program, started with the name of the calling test and with [`ROLE`] set. When
 //! it reaches the same call, it serves requests instead of starting another campaign.
 
+use super::failure::Failure;
 use super::{Lock, Test};
-use locklab_real_core::Adapter;
-use locklab_real_core::kit::serve_on;
+use locklab_kits::rust::serve_on;
+use locklab_real::Adapter;
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -49,16 +50,11 @@ pub(super) struct Caller {
 }
 
 impl Caller {
-    pub(super) fn new(position: u32) -> Result<Self, String> {
+    pub(super) fn new(position: u32) -> Result<Self, Failure> {
         let thread = thread::current();
         // The test harness names a test's thread after it.
-        let name = thread.name().filter(|name| *name != "main").ok_or(
-            "cannot tell which test is running\n  help: call `Test::run` on the thread of a \
-             `#[test]` function, in a target with the default harness",
-        )?;
-        let program = env::current_exe();
-        let program =
-            program.map_err(|error| format!("cannot find the test's program: {error}"))?;
+        let name = thread.name().filter(|name| *name != "main").ok_or(Failure::UnknownTest)?;
+        let program = env::current_exe().map_err(Failure::Program)?;
         Ok(Self { program, name: name.to_owned(), position })
     }
 
@@ -68,7 +64,7 @@ impl Caller {
         self.name.replace("::", ".") + &suffix
     }
 
-    pub(super) fn adapter(&self, test: &Test) -> Result<Adapter, String> {
+    pub(super) fn adapter(&self, test: &Test) -> Result<Adapter, Failure> {
         let (program, name) = (self.program.to_string_lossy(), &self.name);
         let flags = ["--exact", "--include-ignored", "--nocapture"];
         let command = Vec::from_iter(["sh", "-c", LAUNCH, &program, name].into_iter().chain(flags));
@@ -78,11 +74,12 @@ impl Caller {
             ("servers".to_owned(), vec![&*test.server].into()),
         ]);
         let directory = env::current_dir();
-        let directory = directory.map_err(|error| format!("no working directory: {error}"))?;
+        let directory = directory
+            .map_err(|error| Failure::untested(format!("no working directory: {error}")))?;
         let text = format!("{keys}{}", test.adapter_toml);
         let help = "these are the arguments of `Test::new` and `Test::adapter_toml`";
-        let adapter = Adapter::parse(("adapter.toml", &text), directory, help);
-        Ok(adapter.map_err(|error| error.to_string())?.with_environment(self.environment()))
+        let adapter = Adapter::parse("adapter.toml", &text, directory, help);
+        Ok(adapter.map_err(Failure::untested)?.with_environment(self.environment()))
     }
 
     fn environment(&self) -> BTreeMap<String, String> {

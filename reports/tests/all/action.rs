@@ -51,7 +51,7 @@ fn the_action_gates_and_keeps_one_comment() {
     write("quiet.toml", QUIET);
     let compared = ["compare", "--protocol", "ttl", "--scenario", "quiet.toml", "--json", "r.json"];
     locklab_in(folder, &compared);
-    locklab_in(folder, &["gate", "--baseline", "baseline.json", "--json", "r.json", "--update"]);
+    locklab_in(folder, &["gate", "--baseline", "baseline.json", "--report", "r.json", "--update"]);
 
     assert_eq!(gate(folder), Some(0));
     for form in ["report.json", "report.html", "junit.xml"] {

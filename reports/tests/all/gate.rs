@@ -3,10 +3,11 @@
 mod ci_output;
 mod paths;
 mod test_reports;
+mod unversioned_hashes;
 
 use crate::program::{locklab_in, stderr, stdout};
-use locklab::gate::Baseline;
-use locklab::report::ReportVerdict;
+use locklab_formats::gate::Baseline;
+use locklab_formats::report::ReportVerdict;
 use std::path::Path;
 
 /// A pause of so many seconds; the lease is ten.
@@ -27,7 +28,7 @@ fn baseline(folder: &Path, pause: &str) {
     let report = ["--seeds", "12", "--json", "report.json"];
     let compared = locklab_in(folder, &[&compare[..], &report].concat());
     assert_eq!(compared.status.code(), Some(0), "{}", stderr(&compared));
-    let made = locklab_in(folder, &[&GATE[..], &["--json", "report.json", "--update"]].concat());
+    let made = locklab_in(folder, &[&GATE[..], &["--report", "report.json", "--update"]].concat());
     assert_eq!(made.status.code(), Some(0), "{}", stderr(&made));
 }
 
@@ -107,7 +108,7 @@ fn bad_input_gets_one_clear_message() {
     refused(&["gate", "--baseline", "none.json"], "none.json");
     let other = ["compare", "--protocol", "ttl", "--scenario", "calm", "--seeds", "3"];
     locklab_in(folder.path(), &[&other[..], &["--json", "three.json"]].concat());
-    let with = |report| [&GATE[..], &["--json", report]].concat();
+    let with = |report| [&GATE[..], &["--report", report]].concat();
     refused(&with("three.json"), "uses seeds 1 to 3, but the baseline uses seeds 1 to 12");
     locklab_in(folder.path(), &[&other[..], &["--shard", "1/2", "--json", "part.json"]].concat());
     refused(&with("part.json"), "the report is only shard 1/2");
@@ -123,7 +124,7 @@ fn bad_input_gets_one_clear_message() {
     std::fs::write(&path, &known[..known.len() / 2]).expect("written");
     refused(&GATE, "`baseline.json` is not a baseline: the file is truncated: ");
     std::fs::write(&path, [0xff, 0xfe, 0]).expect("written");
-    refused(&GATE, "`baseline.json`: not a text file");
+    refused(&GATE, "`baseline.json`: line 1, column 1 is not UTF-16LE text");
 }
 
 #[test]
@@ -142,7 +143,7 @@ fn a_baseline_of_an_unknown_version_is_replaced_from_a_report() {
         "{output:?}"
     );
     assert_eq!(std::fs::read_to_string(&path).expect("it is there"), old);
-    let with_report = ["--json", "report.json", "--update"];
+    let with_report = ["--report", "report.json", "--update"];
     let output = locklab_in(folder.path(), &[&GATE[..], &with_report].concat());
     assert_eq!(output.status.code(), Some(0), "{output:?}");
     assert_eq!(std::fs::read_to_string(&path).expect("it is there"), known);

@@ -22,17 +22,123 @@ fn unicode_encodings(text: &str) -> [Vec<u8>; 2] {
 }
 
 #[test]
-fn judge_reads_a_spreadsheet_export_in_any_encoding() {
+fn judge_reads_a_spreadsheet_export_in_each_unicode_encoding() {
     let judge = |content: &[u8]| run_with("log.txt", content, "judge log.txt --time-unit s").0;
     let clean = judge(TWO_HOLDERS.as_bytes());
     assert_eq!(clean.status.code(), Some(1), "{}", stderr(&clean));
     for part in ["zoë", "billing", "owner-aware-mutex", "spanning 30.000 s"] {
         assert!(stdout(&clean).contains(part), "{part} in {}", stdout(&clean));
     }
-    let windows_1252 = TWO_HOLDERS.chars().map(|letter| letter as u8).collect();
-    for content in unicode_encodings(TWO_HOLDERS).into_iter().chain([windows_1252]) {
+    for content in unicode_encodings(TWO_HOLDERS) {
         assert_eq!(stdout(&judge(&content)), stdout(&clean));
     }
+}
+
+fn latin_1(text: &str) -> Vec<u8> {
+    text.chars().map(|letter| letter as u8).collect()
+}
+
+/// Checks that each `~` is harmless as a Latin-1 letter, and that the first `^` is reported.
+#[track_caller]
+fn assert_malformed_only_in_values(name: &str, text: &str, line: &str) {
+    let run = |comment: &str, value: &str| {
+        run_with(name, latin_1(&text.replace('~', comment).replace('^', value)), line).0
+    };
+    let (clean, commented) = (run("e", "e"), run("é", "e"));
+    assert_ne!(clean.status.code(), Some(2), "{name}: {}", stderr(&clean));
+    assert_eq!(commented.status.code(), clean.status.code(), "{name}: {}", stderr(&commented));
+    let before = Vec::from_iter(text[..text.find('^').expect("a value")].split('\n'));
+    let (row, column) = (before.len(), before[before.len() - 1].len() + 1);
+    let expected = format!("line {row}, column {column} is not UTF-8 text; save the file as UTF-8");
+    let malformed = run("é", "é");
+    let error = stderr(&malformed);
+    assert_eq!(malformed.status.code(), Some(2), "{name}: {error}");
+    assert!(error.contains(name) && error.contains(&expected), "{expected} in {error}");
+}
+
+#[test]
+fn a_history_is_malformed_only_in_its_names_and_values() {
+    let csv = "client,lock,action,called,returned,outcome,note\na,l,acquire,1,2,ok,caf~\n\
+               zo^,l,acquire,3,4,ok,\n";
+    let json = r#"{"client":"a","lock":"l","action":"acquire","called":1,"returned":2,"outcome":"ok","note":"~"}
+{"client":"b","lock":"caf^","action":"acquire","called":3,"returned":4,"outcome":"ok"}"#;
+    let edn = "; caf~\n{:type :invoke, :f :acquire, :process \"zo^\"} ; ~\n\
+               {:type :ok, :f :acquire, :process \"zo^\"}\n";
+    let log = "a | 2026-01-05T10:00:00Z INFO the caf~ is open\n\
+               a | 2026-01-05T10:00:01Z DEBUG Locked 'caf^', lock will be held at most until 2026-01-05T10:00:09Z\n\
+               a | 2026-01-05T10:00:02Z DEBUG Task finished, lock 'caf^' released\n\
+               b | 2026-01-05T10:00:03Z DEBUG Locked 'bar', lock will be held at most until 2026-01-05T10:00:09Z\n";
+    let tsv = csv.replace(',', "\t");
+    for (name, text) in
+        [("h.csv", csv), ("h.tsv", &tsv), ("h.json", json), ("h.edn", edn), ("h.log", log)]
+    {
+        assert_malformed_only_in_values(name, text, &format!("judge {name}"));
+    }
+}
+
+#[test]
+fn a_malformed_line_is_not_ignored_if_it_could_match_a_pattern() {
+    let log = "a 2026-01-05T10:00:00Z took:L\nb 2026-01-05T10:00:04Z partagé:L\n\
+               a 2026-01-05T10:00:09Z dropped:L\n";
+    let line = "judge f.log --event acquired=took:{lock} --event acquired=partagé:{lock} \
+                --event released=dropped:{lock}";
+    assert_eq!(run_with("f.log", log, line).0.status.code(), Some(1));
+    let malformed = run_with("f.log", latin_1(log), line).0;
+    assert_eq!(malformed.status.code(), Some(2));
+    assert!(
+        stderr(&malformed).contains("line 2, column 30 is not UTF-8"),
+        "{}",
+        stderr(&malformed)
+    );
+}
+
+#[test]
+fn a_malformed_byte_is_reported_if_it_hides_an_event_or_its_time() {
+    let locked = "a | 2026-01-05T10:00:01Z Locked 'x', lock will be held at most until 2026-01-05T10:00:09Z\n";
+    for (from, to, column) in [("Locked ", "Locked\u{a0}", 32), ("10:00:01", "10:\u{a0}0:01", 19)] {
+        let log = format!("{locked}{}", locked.replacen('a', "b", 1).replace(from, to));
+        let error = stderr(&run_with("f.log", latin_1(&log), "judge f.log").0);
+        assert!(error.contains(&format!("line 2, column {column} is not UTF-8")), "{error}");
+    }
+}
+
+#[test]
+fn judge_says_why_it_reads_or_writes_no_file() {
+    let (output, _) = run_with("log.gz", b"\x1f\x8b\x08\0", "judge log.gz");
+    assert!(stderr(&output).contains("compressed; pipe it through `gzip"), "{}", stderr(&output));
+    let log = "time,client,event\n1,a,acquired\n3,b,acquired\n5,a,released\n";
+    let (output, _) = run_with("log.csv", log, "judge log.csv --prefix p.jsonl");
+    assert_eq!(output.status.code(), Some(1));
+    assert!(stdout(&output).contains("No prefix was written to `p.jsonl`"), "{}", stdout(&output));
+}
+
+#[test]
+fn a_scenario_is_malformed_only_in_its_names_and_values() {
+    let text = "# caf~\nname = \"s\"\nclients = 2 # ~\nabout = \"# caf^\"\n";
+    assert_malformed_only_in_values("s.toml", text, "run s.toml ttl");
+}
+
+#[test]
+#[cfg(unix)]
+fn an_imported_project_is_malformed_only_in_its_names_and_values() {
+    let compose = |environment: &str| {
+        format!(
+            "# caf~\nservices: # ~\n  redis:\n    image: redis:7\n  worker:\n    \
+             image: python:3\n    command: python3 worker.py\n    {environment}\n"
+        )
+    };
+    let text = compose("environment:\n      NAME: \"a # caf^\"");
+    assert_malformed_only_in_values("compose.yaml", &text, "test compose.yaml --new");
+}
+
+#[test]
+fn the_replay_commands_of_an_old_report_get_the_current_flags() {
+    let compare = "compare ttl --scenario gc-pause-past-lease --seeds 1 --max-events 900000 \
+                   --max-memory 500 --format json";
+    let current = stdout(&run_with("unused", "", compare).0);
+    let old = current.replace("--max-", "--most-");
+    assert!(old.contains(" --most-events 900000 --most-memory 500"), "{old}");
+    assert_eq!(stdout(&run_with("old.json", old, "report old.json --format json").0), current);
 }
 
 #[test]
@@ -67,7 +173,8 @@ fn judge_reads_standard_input_with_chosen_columns_and_dates() {
 #[test]
 fn judge_exit_codes() {
     for (text, code) in [
-        (TWO_HOLDERS.replacen("billing", "orders", 1), 0),
+        (TWO_HOLDERS.replace("40;ok", "40;fail"), 0),
+        (TWO_HOLDERS.replacen("billing", "orders", 1), 3),
         (TWO_HOLDERS.replace(";ok", ";unknown"), 3),
         (TWO_HOLDERS.replace("30;40", "40;30"), 2),
         (String::new(), 2),

@@ -1,7 +1,7 @@
 //! The Rust kit's side of the line protocol, with a lock that chooses its behaviour by the lock's name.
 
 use locklab::kit::{Feature, Lock, Request, Result, Settings};
-use locklab::scenarios::real::kit::serve_on;
+use locklab_kits::rust::serve_on;
 use serde_json::{Value, json};
 use std::future::pending;
 use std::io::{BufRead, BufReader, Lines, PipeReader, PipeWriter, Write, pipe};

@@ -29,12 +29,12 @@ fn a_lock_does_not_run_without_a_setting_in_silence() {
     let warning = format!(
         "warning: {file}:7: `lease` has no effect on `ticket`; locks that have it: ttl-naive, "
     );
-    assert!(told(0, &["run", &file, "ticket"]).contains(&warning));
+    assert!(told(3, &["run", &file, "ticket"]).contains(&warning));
     assert!(!told(0, &["run", &file, "ttl"]).contains("warning"));
     let compare = [&["compare", "--scenario", &file, "--json", &report], &BOTH[..]].concat();
-    assert_eq!(told(0, &compare).matches(&warning).count(), 1);
-    told(0, &["gate", "--baseline", &baseline, "--json", &report, "--update"]);
-    assert!(told(0, &["gate", "--baseline", &baseline]).contains(&warning));
+    assert_eq!(told(3, &compare).matches(&warning).count(), 1);
+    told(3, &["gate", "--baseline", &baseline, "--report", &report, "--update"]);
+    assert!(told(3, &["gate", "--baseline", &baseline]).contains(&warning));
 }
 
 #[test]

@@ -6,6 +6,8 @@ mod action;
 #[cfg(unix)]
 mod children;
 mod cli;
+mod edits;
+mod evidence;
 mod gate;
 mod hints;
 mod inputs;

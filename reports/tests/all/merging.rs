@@ -44,10 +44,10 @@ fn only_files_that_locklab_wrote_may_exceed_the_size_limit() {
     enlarge("large-baseline", &read(directory, "baseline"));
     enlarge("foreign", "{\"schema\": \"other/1\"}");
     for (command, message) in [
-        ("merge large-report -o all", "not a text file"),
-        ("report large-report", "not a text file"),
-        ("gate --baseline baseline --report large-report", "not a text file"),
-        ("gate --baseline large-baseline", "not a text file"),
+        ("merge large-report -o all", "is not UTF-8 text"),
+        ("report large-report", "is not UTF-8 text"),
+        ("gate --baseline baseline --report large-report", "is not UTF-8 text"),
+        ("gate --baseline large-baseline", "is not UTF-8 text"),
         ("merge foreign -o all", "larger than 128 MiB"),
     ] {
         let error = run(directory, command, 2);
@@ -79,7 +79,7 @@ fn a_merged_search_has_a_junit_failure_for_each_violated_promise() {
     run(directory, merge, 3);
     let junit = read(directory, "junit");
     assert!(junit.contains("classname=\"ttl.search\"") && !junit.contains("<failure"), "{junit}");
-    assert!(junit.contains("<skipped message=\"not covered by this search\""), "{junit}");
+    assert!(junit.contains("<error message=\"the search did not cover "), "{junit}");
 
     let mut summary: Value = serde_json::from_str(&read(directory, "200.json")).expect("JSON");
     let finding = |reason: &str| {

@@ -162,7 +162,7 @@ fn a_full_disk_costs_only_what_was_to_be_on_it() {
     // Notes are no results.
     let notes = "locklab run calm --protocol ttl --seeds 1 --json seen.json 2> /dev/full";
     assert_eq!(shell(folder.path(), notes).status.code(), Some(0));
-    assert!(locklab::report::Report::from_json(&read(folder.path(), "seen.json")).is_ok());
+    assert!(locklab_formats::report::Report::from_json(&read(folder.path(), "seen.json")).is_ok());
     for help in ["--help", "--version", "list goals"] {
         let output = shell(folder.path(), &format!("locklab {help} > /dev/full"));
         assert_eq!(output.status.code(), Some(2), "{help}");
@@ -181,10 +181,11 @@ fn an_artifact_that_cannot_be_written_is_as_it_was() {
         let from = entry.expect("a file").path();
         fs::copy(&from, found.join(from.file_name().expect("a name"))).expect("copied");
     }
-    fs::write(found.join("notes.md"), "mine\n").expect("written");
-    // So that the new scenario is another text, however small the failure is already.
-    let scenario = format!("# As it was.\n{}", read(&found, "scenario.toml"));
-    fs::write(found.join("scenario.toml"), scenario).expect("written");
+    // Only a finding that Locklab has written is replaced. A further shrink restores its story.
+    assert!(shell(folder.path(), "locklab shrink found --runs 1 -q").status.success());
+    fs::remove_dir_all(&found).expect("removed");
+    fs::rename(folder.path().join("found-2"), &found).expect("renamed");
+    fs::remove_file(found.join("story.txt")).expect("removed");
     let files = || {
         let entries = fs::read_dir(&found).expect("a folder").map(|entry| entry.expect("a file"));
         let mut files: Vec<(String, String)> = entries
@@ -201,17 +202,11 @@ fn an_artifact_that_cannot_be_written_is_as_it_was() {
     assert_eq!(cramped.status.code(), Some(2), "{cramped:?}");
     assert!(stderr(&cramped).contains("cannot write `found`"), "{cramped:?}");
     assert_eq!(files(), before);
-    let inside =
-        r#"cd found && locklab shrink . --runs 50 -q && read -r it < notes.md && printf "$it""#;
+    let inside = r#"cd found && locklab shrink . --runs 50 -q && test -f story.txt && printf mine"#;
     let output = shell(folder.path(), inside);
     assert_eq!(output.status.code(), Some(0), "{output:?}");
     assert!(stdout(&output).ends_with("mine"), "whoever stands in the folder still does");
-    let after = files();
-    let names = |files: &[(String, String)]| -> Vec<String> {
-        files.iter().map(|(name, _)| name.clone()).collect()
-    };
-    assert_eq!(names(&after), names(&before));
-    assert_ne!(after, before);
+    assert_eq!(files().len(), before.len() + 1);
     assert_eq!(found.metadata().expect("it is there").ino(), node);
     assert_eq!(fs::read_dir(folder.path()).expect("a folder").count(), 1, "nothing else is left");
 }

@@ -1,12 +1,16 @@
 //! `locklab adapter requirements` on Debian 12.
 
 use crate::program::{command, stdout};
+use std::fs::File;
+use std::os::unix::fs::OpenOptionsExt;
 
 /// Returns the script for a machine that has only these programs.
 fn script(adapters: &[&str], programs: &[&str]) -> String {
     let directory = tempfile::tempdir().expect("a directory");
     for program in programs {
-        std::fs::write(directory.path().join(program), "").expect("written");
+        let mut executable = File::options();
+        executable.write(true).create_new(true).mode(0o755);
+        executable.open(directory.path().join(program)).expect("created");
     }
     let mut command = command(&["adapter", "requirements", "--manager", "apt"]);
     command.args(adapters).env_clear().env("PATH", directory.path()).env("HOME", directory.path());

@@ -55,7 +55,7 @@ fn a_lock_whose_turn_never_came_is_named() {
     let search = ["search", "--runs", "1", "--first-seed", "16", "--quiet", "--out", &out];
     let output = locklab(&[&search[..], &locks[..]].concat());
     let text = stdout(&output);
-    let said = text.split_once("Not covered by this search: ").expect("it says so").1;
+    let said = text.split_once("the search did not cover ").expect("it says so").1;
     assert!(said.starts_with("consul, dlm,"), "{text}");
     assert_eq!(output.status.code(), Some(3));
 }
@@ -83,18 +83,20 @@ fn a_search_says_what_it_looked_at() {
 }
 
 #[test]
-fn a_failure_is_made_small_in_its_folder() {
+fn a_failure_is_made_small() {
     let folder = tempfile::tempdir().expect("a folder");
+    let (given, small) = (folder.path().join("bug"), folder.path().join("bug-2"));
+    std::fs::create_dir(&given).expect("a folder");
     for name in ["finding.json", "scenario.toml", "schedule.json"] {
-        std::fs::copy(Path::new(KNOWN).join(name), folder.path().join(name)).expect("a copy");
+        std::fs::copy(Path::new(KNOWN).join(name), given.join(name)).expect("a copy");
     }
-    let path = folder.path().display().to_string();
+    let path = given.display().to_string();
     let output = locklab(&["shrink", &path, "--runs", "200", "--quiet"]);
     let text = stdout(&output);
     assert_eq!(output.status.code(), Some(0), "{text}{}", stderr(&output));
     assert!(text.starts_with("before  1 fault, 2 clients, 1 server"), "{text}");
     for name in ["finding.json", "scenario.toml", "schedule.json", "trace.jsonl", "story.txt"] {
-        assert!(folder.path().join(name).is_file(), "{name}");
+        assert!(small.join(name).is_file(), "{name}");
     }
-    assert_eq!(locklab(&["replay", &path]).status.code(), Some(1));
+    assert_eq!(locklab(&["replay", &small.display().to_string()]).status.code(), Some(1));
 }

@@ -37,9 +37,9 @@ fn one_that_can_have_no_effect_is_rejected() {
 #[test]
 fn a_search_with_a_lease_generates_no_other_and_lets_it_expire() {
     let lease = std::time::Duration::from_secs(45);
-    let registry = locklab::Registry::shelf().searched_with_lease(Some(lease));
+    let registry = locklab::Registry::builtin().searched_with_lease(Some(lease));
     let entry = registry.entry("ttl").unwrap();
-    let all = Vec::from_iter((0..30).map(|seed| locklab::scenarios::search::generate(entry, seed)));
+    let all = Vec::from_iter((0..30).map(|seed| locklab_scenarios::search::generate(entry, seed)));
     for scenario in &all {
         // A search also tries the setting with which the lock has no lease.
         assert!(scenario.lock.lease().is_none_or(|it| it == lease), "{}", scenario.name);

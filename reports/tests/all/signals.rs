@@ -3,7 +3,7 @@
 use crate::children::{DEADLINE, finish};
 use crate::cli::names;
 use crate::program::{command, locklab, stderr, stdout};
-use locklab::report::Report;
+use locklab_formats::report::Report;
 use nix::sys::signal::Signal::{self, SIGHUP, SIGINT, SIGKILL, SIGTERM};
 use nix::sys::signal::kill;
 use nix::sys::stat::Mode;
@@ -69,6 +69,21 @@ fn whoever_asks_for_an_end_gets_an_answer_and_what_there_is() {
         let report = Report::from_json(&read(folder.path(), &file)).expect("a report");
         assert!(report.partial.is_some(), "{signal}");
     }
+}
+
+#[test]
+fn an_interrupted_search_replaces_no_summary_and_cannot_pass() {
+    let folder = tempfile::tempdir().expect("a folder");
+    fs::write(folder.path().join("night.json"), "earlier").expect("written");
+    let mut long = command(&["search", "ttl", "--time", "1h", "--json", "night.json"]);
+    long.current_dir(folder.path()).stdout(Stdio::null()).stderr(Stdio::piped());
+    let output = ended_by(long.spawn().expect("starts"), SIGTERM);
+    assert_eq!(output.status.code(), Some(130));
+    assert!(stderr(&output).contains("night.json.partial"), "{}", stderr(&output));
+    assert_eq!(read(folder.path(), "night.json"), "earlier");
+    let merge = "merge night.json.partial --expect 1 -o all.json --junit all.xml";
+    assert!(crate::evidence::run(folder.path(), 3, merge).contains("was interrupted"));
+    assert!(read(folder.path(), "all.xml").contains("<error message=\"a search was interrupted"));
 }
 
 /// Sends a process a signal once it has a handler for it, and waits for its end.

@@ -184,9 +184,15 @@ fn a_loss_of_data_is_a_finding_of_its_own() {
     let project = project("crash = true", "bash http.sh POST /charge", &edits);
     project.write("shop/cache.toml", &server);
     project.write("shop/http.sh", &super::HTTP.replace("payments/80", "cache/$CACHE_PORT"));
-    project.write("shop/accepted.toml", "one-charge-after-data-loss = 'It is a cache.'");
+    project.write(
+        "shop/accepted.toml",
+        "'one-charge-after-data-loss, under restart' = 'It is a cache.'",
+    );
     project.test("", 1, &["2, after a crash"]);
-    project.write("shop/accepted.toml", "one-charge = 'Known.'");
+    project.write(
+        "shop/accepted.toml",
+        "'one-charge, under crash or error or reset or restart' = 'Known.'",
+    );
     project.test("--json report.json", 0, &["one-charge-after-data-loss"]);
     let report = project.read("report.json");
     assert!(

@@ -1,7 +1,6 @@
 //! Races on real databases, which show an anomaly exactly at the isolation levels that allow it.
 
-use super::Project;
-use super::is_installed;
+use super::{Project, is_installed};
 
 const SCHEMA: &str = "CREATE TABLE counter (n int); INSERT INTO counter VALUES (0); CREATE TABLE jobs (n int); \
     CREATE TABLE doctors (id int PRIMARY KEY, on_call int); INSERT INTO doctors VALUES (1, 1), (2, 1)";

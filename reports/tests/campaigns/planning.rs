@@ -1,7 +1,6 @@
 //! Which cases a test runs, and what it tells the user about them.
 
-use super::is_installed;
-use super::{CHECK, NO_RETRY, Project, WORK};
+use super::{CHECK, NO_RETRY, Project, WORK, is_installed};
 
 /// An application on Redis, whose worker is a script with the function `r` for a command.
 pub(super) fn on_redis(keys: &str, script: &str, check: &str) -> Project {
@@ -34,11 +33,14 @@ fn accepting_one_cause_of_a_violation_does_not_accept_another() {
         );
         project.expect("test shop --jobs 1 --faults crash,reset --runs 8", code, phrases);
     };
-    let signatures = ["done, at RPOP jobs", "done, at GET installed"];
-    test(&[], 1, &["Found 2 bugs", "BUG done-cause-2", signatures[0], signatures[1]]);
+    let signatures =
+        ["done, at RPOP jobs, under crash or reset", "done, at GET installed, under reset"];
+    let (crash, reset) = ("done, at RPOP jobs, under crash", "done, at RPOP jobs, under reset");
+    test(&[], 1, &["Found 2 bugs", "BUG done-cause-2", crash, reset, signatures[1]]);
     test(&signatures[..1], 1, &["del jobs => 1", signatures[1]]);
     test(&signatures, 0, &[]);
-    test(&["done"], 0, &[]);
+    test(&["done, under crash or reset"], 0, &[]);
+    test(&["done, under crash"], 1, &[]);
 }
 
 #[test]
@@ -55,7 +57,7 @@ fn an_accepted_cause_does_not_hide_one_that_only_the_search_finds() {
     };
     for (undo, code, phrases) in [("r lpush log 2", 1, &["after a crash"][..]), (":", 0, &[])] {
         let project = on_redis("", &script(undo), "[ $(r llen log) -lt 2 ]");
-        project.write("shop/accepted.toml", "'done, at LPUSH log' = 'known'");
+        project.write("shop/accepted.toml", "'done, at LPUSH log, under crash' = 'known'");
         project.expect("test shop --jobs 1 --first --faults crash --runs 250", code, phrases);
     }
 }

@@ -1,11 +1,10 @@
 //! Violations that need no crash, and those that a lenient check would forgive.
 
-use super::is_installed;
 use super::planning::on_redis;
-use super::{NO_RETRY, Project, WORK};
+use super::{NO_RETRY, Project, WORK, is_installed};
 
 #[test]
-fn an_overdraft_that_a_deposit_covers_violates_only_an_invariant_that_must_always_hold() {
+fn an_overdraft_that_a_deposit_covers_is_a_violation_unless_the_invariant_may_fail() {
     if !is_installed("redis") {
         return;
     }
@@ -17,7 +16,8 @@ fn an_overdraft_that_a_deposit_covers_violates_only_an_invariant_that_must_alway
         project.expect("test shop --jobs 1 --first --faults delay --runs 12", code, phrases);
     };
     let racy = "[ $(r get balance) -lt 100 ] || r decrby balance 100";
-    test(racy, "", 0, &["a failure was forgiven", "`always = true`"]);
+    test(racy, "", 1, &["`always = false`"]);
+    test(racy, "always = false", 0, &[]);
     test(
         racy,
         "always = true",

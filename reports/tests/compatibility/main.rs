@@ -1,39 +1,53 @@
-//! Checks that released files still open and released interfaces still work. See `README.md`.
+//! Checks that every file that an earlier release stored opens, whole. See `README.md`.
 
-mod comparison;
-mod interface;
-mod json_keys;
-mod libraries;
+mod artifacts;
+mod baselines;
+#[cfg(unix)]
+mod env_files;
+mod findings;
+mod measurements;
+mod names;
+mod outputs;
+mod replays;
+mod reports;
 mod scenario_files;
-mod stored_files;
-mod test_files;
+mod test_reports;
+mod traces;
 
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use tempfile::TempDir;
 
-/// The first release: its files and its command line are supported.
+// The releases, by commit.
 const FIRST: &str = "75ce4a1";
-/// The second release: all of its interfaces are supported, except that some Rust types have grown.
 const SECOND: &str = "9b66d742";
-/// The third release: all of its interfaces are supported. Its fixtures add to those of the second.
 const THIRD: &str = "ed974457";
-/// The fourth release: all of its interfaces are supported. Its fixtures add to those of the third.
 const FOURTH: &str = "2e3c9c46";
-/// The fifth release: all of its interfaces are supported. Its fixtures add to those of the fourth.
 const FIFTH: &str = "124b1e5b";
-/// The sixth release: all of its interfaces are supported. Its fixtures add to those of the fifth.
 const SIXTH: &str = "cffd536a";
-/// The releases that have a fixture of every format of the simulator.
-const RELEASES: [&str; 2] = [FIRST, SECOND];
-const ALL_RELEASES: [&str; 6] = [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH];
+const SEVENTH: &str = "0e66e371";
+const RELEASES: [&str; 7] = [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH];
+
+/// A file in the directory of these tests.
+fn here(path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compatibility").join(path)
+}
 
 fn fixture(release: &str, path: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("tests/compatibility/fixtures")
-        .join(release)
-        .join(path)
+    here("fixtures").join(release).join(path)
+}
+
+/// The releases that have this fixture. There is at least one.
+fn releases_with(path: &str) -> Vec<&'static str> {
+    let releases = Vec::from_iter(RELEASES.into_iter().filter(|it| fixture(it, path).exists()));
+    assert!(!releases.is_empty(), "no release has {path}");
+    releases
+}
+
+/// The entries of this directory in all releases.
+fn all_entries(directory: &str) -> Vec<PathBuf> {
+    releases_with(directory).iter().flat_map(|it| entries(fixture(it, directory))).collect()
 }
 
 fn read(path: impl AsRef<Path>) -> String {
@@ -103,6 +117,12 @@ impl Outcome {
     #[track_caller]
     fn accepted(self) -> Self {
         assert!([0, 1, 3].contains(&self.code), "exit code {}: {}", self.code, self.stderr);
+        self
+    }
+
+    #[track_caller]
+    fn succeeded(self) -> Self {
+        assert_eq!(self.code, 0, "{self:?}");
         self
     }
 }

@@ -1,17 +1,15 @@
 //! A node of a live run whose host is the test.
 
-use locklab_protocols::id::{Incarnation, NodeId};
-use locklab_scenarios::live::Transport;
-use locklab_scenarios::live::clocks::NodeClocks;
-use locklab_scenarios::live::journal::{DiskState, JournalEntry, NodeConfig, hear, say};
+use crate::RUN;
+use locklab_contract::id::{Incarnation, NodeId};
+use locklab_live::journal::{DiskState, JournalEntry, NodeConfig, hear, say};
+use locklab_live::mailbox::Transport;
+use locklab_real::supervision::clocks::NodeClocks;
 use locklab_scenarios::scenario::Scenario;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::time::Duration;
-
-/// The number of its run.
-pub(crate) const RUN: u64 = 0x5eed;
 
 /// A node of the simplest lock.
 pub(crate) struct Alone {

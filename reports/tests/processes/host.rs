@@ -4,13 +4,13 @@
 //! seconds and a stop of 6, an election of a fraction of a second and 3 seconds without the leader.
 
 use crate::alone::Alone;
-use locklab_protocols::id::NodeId;
-use locklab_protocols::time::Time;
-use locklab_scenarios::live::Transport;
-use locklab_scenarios::live::clocks::Epoch;
-use locklab_scenarios::live::disk::DiskFile;
-use locklab_scenarios::live::journal::JournalEntry;
-use locklab_scenarios::live::soak::soak;
+use locklab_contract::id::NodeId;
+use locklab_contract::time::Time;
+use locklab_live::disk::DiskFile;
+use locklab_live::journal::JournalEntry;
+use locklab_live::mailbox::Transport;
+use locklab_live::soak::soak;
+use locklab_real::supervision::clocks::Epoch;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
 use std::path::Path;
@@ -244,8 +244,8 @@ pub(crate) fn a_run_ends_when_its_budget_is_used_up() {
 }
 
 pub(crate) fn no_fault_of_a_soak_lasts_longer_than_it() {
-    let shelf = Registry::shelf();
-    let known = shelf.known().for_these(&["raft"]);
+    let builtin = Registry::builtin();
+    let known = builtin.known().for_these(&["raft"]);
     for seed in 0..50 {
         let scenario = soak(3, Duration::from_secs(5 + seed), seed);
         let read = Scenario::from_toml_for("a soak", &scenario.to_toml(), &known);

@@ -4,9 +4,9 @@
 //! the time that it takes. Then what it was to write is there as it was before, or whole; and the
 //! same command, run again to its end, gives what it would have given. A few kills of each are
 //! tried here; more with `LOCKLAB_KILLS=50 cargo test -p locklab --test processes kill`.
-use locklab::envelope::EnvelopeState;
-use locklab::gate::Baseline;
-use locklab::report::Report;
+use locklab_formats::envelope::EnvelopeState;
+use locklab_formats::gate::Baseline;
+use locklab_formats::report::Report;
 use locklab_scenarios::artifact::Artifact;
 use locklab_scenarios::scenario::KnownLocks;
 use std::path::Path;
@@ -113,7 +113,7 @@ pub(crate) fn a_baseline_is_whole_or_as_it_was() {
     let path = folder.path().join("baseline.json");
     let small = [&SMALL[..], &["--json", "report.json"]].concat();
     to_the_end(folder.path(), &small);
-    let from = ["gate", "--baseline", "baseline.json", "--json", "report.json", "--update"];
+    let from = ["gate", "--baseline", "baseline.json", "--report", "report.json", "--update"];
     to_the_end(folder.path(), &from);
     let whole = read(&path);
     let other = whole.replacen("\"version\":\"", "\"version\":\"before-", 1);
@@ -135,17 +135,21 @@ pub(crate) fn an_artifact_is_whole_or_not_there_and_a_search_begins_again() {
     // failure that is kept is made small again instead: that writes an artifact, too.
     let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios/regressions");
     let kept = kept.join("ttl-gc-pause-mutual-exclusion");
-    let fresh = || {
+    let copy = |kept: &Path| {
         let _ = std::fs::remove_dir_all(&out);
         std::fs::create_dir(&out).expect("a folder");
-        for entry in std::fs::read_dir(&kept).expect("it is kept") {
+        for entry in std::fs::read_dir(kept).expect("it is kept") {
             let from = entry.expect("a file").path();
             std::fs::copy(&from, out.join(from.file_name().expect("a name"))).expect("copied");
         }
     };
+    // Only a finding that Locklab has written is replaced.
+    copy(&kept);
+    to_the_end(folder.path(), &["shrink", "findings", "--runs", "1"]);
+    let fresh = || copy(&folder.path().join("findings-2"));
     let look = || {
         // Shrinking writes over what it reads, and its finding last.
-        let artifact = Artifact::load(&out, &KnownLocks::shelf());
+        let artifact = Artifact::load(&out, &KnownLocks::builtin());
         artifact.expect("it plays, before, after and at any time between");
     };
     fresh();

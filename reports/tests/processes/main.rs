@@ -4,10 +4,10 @@
 
 #[cfg(unix)]
 mod alone;
+#[cfg(target_os = "linux")]
+mod flood;
 #[cfg(unix)]
 mod host;
-#[cfg(unix)]
-mod interactive;
 #[cfg(unix)]
 mod kill;
 #[cfg(unix)]
@@ -18,13 +18,15 @@ mod noise;
 mod outsiders;
 #[cfg(target_os = "linux")]
 mod real;
-#[cfg(unix)]
-mod service;
 #[cfg(target_os = "linux")]
 mod small_lock;
 
 use libtest_mimic::{Arguments, Trial};
 use std::process::ExitCode;
+
+/// The id of the run to which the frames of these tests belong.
+#[cfg(unix)]
+const RUN: u64 = 0x5eed;
 
 /// Tests by their names. What is left out here is not used, and the compiler says so.
 macro_rules! tests {
@@ -36,10 +38,6 @@ macro_rules! tests {
 #[cfg(unix)]
 fn everywhere() -> Vec<(&'static str, fn())> {
     tests![
-        interactive::two_clients_take_turns_and_the_server_comes_back_to_its_disk,
-        interactive::three_servers_of_a_log_serve_sets,
-        interactive::what_cannot_be_gets_one_clear_message,
-        interactive::what_is_no_folder_of_a_server_is_refused_at_once,
         host::a_stop_past_the_lease_breaks_ttl_and_the_fence_saves_the_data,
         host::a_coordinator_that_dies_for_good_blocks_two_phase_commit,
         host::raft_lives_through_the_death_of_its_leader,
@@ -72,10 +70,7 @@ fn on_linux() -> Vec<(&'static str, fn())> {
         noise::a_storage_node_bears_noise,
         noise::a_run_and_its_relay_bear_noise,
         noise::a_run_and_its_relay_bear_datagrams_of_noise,
-        noise::an_interactive_server_and_client_bear_noise,
         noise::frames_that_never_end_fill_no_memory,
-        noise::nobody_counts_on_from_the_largest_number,
-        noise::a_server_bears_messages_that_make_no_sense,
         outsiders::a_node_that_something_kills_comes_back_and_its_death_is_told,
         outsiders::a_node_that_something_stops_goes_on_when_all_faults_end,
         outsiders::what_others_left_in_the_temporary_folder_hangs_nobody_and_stays,

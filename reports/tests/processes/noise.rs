@@ -1,126 +1,30 @@
-//! Noise at every port: of each kind of node, of the relay, and of an interactive service.
+//! Noise at every port: of each kind of node, and of the relay.
 //!
 //! Whatever comes in, nobody ends for it and nobody grows. A few thousand frames here; a million
 //! at the ports of each test with `LOCKLAB_FRAMES=1000000 cargo test --test processes noise`.
-use crate::alone::{Alone, RUN};
-use crate::service::{ByHand, free_base};
-use locklab_protocols::contract::{EncodedValue, Erased, Input, Protocol};
-use locklab_protocols::id::{ClientId, LockId, NodeId, Owner, ServerId};
-use locklab_protocols::redis::message::{
+use crate::RUN;
+use crate::alone::Alone;
+use crate::flood::{GROWTH, connect_and_say, flood, frames, memory_of, sockets, wait_until};
+use locklab_contract::contract::{EncodedValue, Input};
+use locklab_contract::id::{ClientId, LockId, NodeId, Owner, ServerId};
+use locklab_contract::storage::{self, StorageMessage, StorageOperation};
+use locklab_contract::system::Packet;
+use locklab_contract::time::Time;
+use locklab_live::frame::{Envelope, LONGEST, enclose, frame};
+use locklab_live::journal::{ControlMessage, JournalEntry, hear, say};
+use locklab_live::mailbox::Transport;
+use locklab_locks_redis::common::message::{
     RedisAnswer, RedisCommand, RedisMessage, RedisReply, RedisRequest, RedisValue,
 };
-use locklab_protocols::stable_hash::StableHasher;
-use locklab_protocols::storage::{self, StorageMessage, StorageOperation};
-use locklab_protocols::system::Packet;
-use locklab_protocols::time::Time;
-use locklab_scenarios::live::Transport;
-use locklab_scenarios::live::clocks::Epoch;
-use locklab_scenarios::live::frame::{Envelope, LONGEST, enclose, frame};
-use locklab_scenarios::live::journal::{ControlMessage, JournalEntry, hear, say};
-use locklab_scenarios::registry::Registry;
-use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::sim::chance::Chance;
+use locklab_real::supervision::clocks::Epoch;
+use locklab_sim::rng::SimRng;
 use std::collections::BTreeSet;
-use std::io::{Read, Write};
-use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpStream, UdpSocket};
+use std::io::Write;
+use std::net::{Ipv4Addr, SocketAddr, TcpStream, UdpSocket};
 use std::process::{Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::thread::sleep;
 use std::time::Duration;
-
-/// The memory that a process may have more after the noise, in kilobytes: what a few buffers take,
-/// and far less than anything that is kept of every frame.
-const GROWTH: u64 = 4096;
-
-fn frames() -> u64 {
-    let asked = std::env::var("LOCKLAB_FRAMES").ok();
-    asked.map_or(3000, |asked| asked.parse().expect("LOCKLAB_FRAMES is a number"))
-}
-
-/// The memory of a process, in kilobytes.
-fn memory_of(process: u32) -> u64 {
-    let status = std::fs::read_to_string(format!("/proc/{process}/status")).expect("it lives");
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).expect("its memory");
-    line.trim().trim_end_matches(" kB").parse().expect("a number")
-}
-
-/// Bytes of every sort that is no message: noise, headers that lie, and whole frames of noise.
-fn noise(chance: &mut Chance) -> Vec<u8> {
-    let length = usize::try_from(chance.below(120)).expect("small");
-    let bytes: Vec<u8> = (0..=length).map(|_| chance.number() as u8).collect();
-    let mut whole = frame(RUN, &bytes);
-    match chance.below(7) {
-        0 => bytes,
-        1 => {
-            let flip = usize::try_from(chance.below(whole.len() as u64)).expect("small");
-            whole[flip] ^= 1 << chance.below(8);
-            whole
-        }
-        2 => {
-            // Not even its own sender.
-            let mut payload = vec![1, 200];
-            payload.extend(bytes);
-            frame(RUN, &payload)
-        }
-        3 => whole,
-        4 => frame(RUN + 1, &bytes),
-        5 => {
-            // Far more is claimed than comes.
-            whole[13..17].copy_from_slice(&LONGEST.to_le_bytes());
-            whole
-        }
-        _ => {
-            whole[13..17].copy_from_slice(&u32::MAX.to_le_bytes());
-            whole
-        }
-    }
-}
-
-fn flood(port: SocketAddr, transport: Transport, frames: u64, chance: &mut Chance) {
-    match transport {
-        Transport::Tcp => (0..frames).for_each(|_| connect_and_say(port, &noise(chance))),
-        Transport::Udp => {
-            let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
-            for number in 0..frames {
-                socket.send_to(&noise(chance), port).expect("sent");
-                // More at once would be lost on the way, and nobody would have to refuse it.
-                if number % 64 == 63 {
-                    wait_until("it reads", || bytes_at(port) == 0);
-                }
-            }
-        }
-    }
-}
-
-fn connect_and_say(port: SocketAddr, bytes: &[u8]) {
-    let mut stream = TcpStream::connect(port).expect("it takes connections");
-    // It may have closed already.
-    let _closed = stream.write_all(bytes);
-    let _closed = stream.shutdown(Shutdown::Write);
-    let _closed = stream.read(&mut [0]);
-}
-
-/// The lines of a table of sockets of the kernel: local address, state, bytes that wait, inode.
-fn sockets(transport: Transport) -> Vec<(SocketAddr, String, u64, String)> {
-    let table = if transport == Transport::Tcp { "/proc/net/tcp" } else { "/proc/net/udp" };
-    let table = std::fs::read_to_string(table).expect("it is there");
-    let line = |line: &str| {
-        let words: Vec<&str> = line.split_whitespace().collect();
-        let (address, port) = words[1].split_once(':').expect("an address");
-        let address = u32::from_str_radix(address, 16).expect("a number").to_ne_bytes();
-        let port = u16::from_str_radix(port, 16).expect("a number");
-        let (_, waiting) = words[4].split_once(':').expect("two numbers");
-        let waiting = u64::from_str_radix(waiting, 16).expect("a number");
-        (SocketAddr::from((address, port)), words[3].to_owned(), waiting, words[9].to_owned())
-    };
-    table.lines().skip(1).map(line).collect()
-}
-
-/// The number of bytes that wait at a port until they are read.
-fn bytes_at(port: SocketAddr) -> u64 {
-    let all = sockets(Transport::Udp);
-    all.iter().find(|(address, ..)| *address == port).map_or(0, |(_, _, waiting, _)| *waiting)
-}
 
 /// The ports at which a process listens.
 fn ports_of(process: u32, transport: Transport) -> Vec<SocketAddr> {
@@ -133,15 +37,6 @@ fn ports_of(process: u32, transport: Transport) -> Vec<SocketAddr> {
         listens(state) && mine.contains(&format!("socket:[{inode}]"))
     });
     all.map(|(port, ..)| port).collect()
-}
-
-/// Waits until something is so.
-fn wait_until(what: &str, is_so: impl Fn() -> bool) {
-    let begun = Epoch::now();
-    while !is_so() {
-        assert!(begun.time() < Time::ZERO + Duration::from_secs(40), "still not: {what}");
-        sleep(Duration::from_micros(100));
-    }
 }
 
 /// Floods a node that runs alone; then it still takes this message, from this node.
@@ -161,10 +56,10 @@ fn node_bears_noise(node: NodeId, transport: Transport, from: NodeId, body: Pack
             let _nobody = speaks.send(entry);
         }
     });
-    let mut chance = Chance::new(1, &"noise");
-    flood(port, transport, frames() / 10, &mut chance);
+    let mut rng = SimRng::new(1, &"noise");
+    flood(port, transport, frames() / 10, &mut rng);
     let before = memory_of(process.id());
-    flood(port, transport, frames(), &mut chance);
+    flood(port, transport, frames(), &mut rng);
     let after = memory_of(process.id());
     println!("{node} over {transport:?}: {} frames, {before} kB, then {after} kB", frames());
     assert!(after < before + GROWTH, "memory grew from {before} kB to {after} kB");
@@ -263,23 +158,6 @@ fn bytes_to(port: SocketAddr) -> u64 {
     all.filter(|(address, state, ..)| *address == port && state == "01").map(|one| one.2).sum()
 }
 
-pub(crate) fn nobody_counts_on_from_the_largest_number() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let base = free_base();
-    let (port, data) = (base.to_string(), folder.path().display().to_string());
-    let serve = ["serve", "raft", "--servers", "3", "--port", &port, "--data", &data];
-    let server = ByHand::start(&serve);
-    let address = SocketAddr::from((Ipv4Addr::LOCALHOST, base + 1));
-    wait_until("it listens", || TcpStream::connect(address).is_ok());
-    // A request for a vote, in the last of all terms: the next election would be in term 0.
-    let request = (0_u32, u64::MAX, 1_u64, 1_u64, 1_u32);
-    let body = Packet::Lock(EncodedValue::of(&request));
-    let (from, to) = (ServerId(2).into(), ServerId(1).into());
-    let run = StableHasher::hash_of(&("by hand", "raft", 3_usize));
-    connect_and_say(address, &enclose(run, &Envelope { from, to, sent: Time::ZERO, body }));
-    server.wait_for("rejected 1 incoming frames so far; last reason: invalid payload");
-}
-
 /// The processes that have this folder in their environment.
 fn processes_of(temporary: &str) -> Vec<u32> {
     let numbers = std::fs::read_dir("/proc").expect("it is there").flatten();
@@ -314,11 +192,11 @@ fn run_bears_noise(transport: Transport) {
     // The nodes take their first steps.
     sleep(Duration::from_millis(300));
     let (ports, processes) = (ports(), processes_of(&temporary));
-    let mut chance = Chance::new(1, &"noise");
+    let mut rng = SimRng::new(1, &"noise");
     let each = frames().div_ceil(ports.len() as u64);
     let mut all = |frames| {
         for port in &ports {
-            flood(*port, transport, frames, &mut chance);
+            flood(*port, transport, frames, &mut rng);
         }
     };
     all(each / 10);
@@ -346,94 +224,4 @@ pub(crate) fn a_run_and_its_relay_bear_noise() {
 
 pub(crate) fn a_run_and_its_relay_bear_datagrams_of_noise() {
     run_bears_noise(Transport::Udp);
-}
-
-pub(crate) fn an_interactive_server_and_client_bear_noise() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let base = free_base();
-    let (port, data) = (base.to_string(), folder.path().display().to_string());
-    let server = ByHand::start(&["serve", "ttl", "--port", &port, "--data", &data]);
-    let mut client = ByHand::start(&["client", "ttl", "--port", &port]);
-    // Both are there when this is said.
-    client.type_line("acquire 1");
-    client.wait_for("L1 acquired with token 1");
-    let mut chance = Chance::new(1, &"noise");
-    for (who, number) in [(&server, 1), (&client, 101)] {
-        let port = SocketAddr::from((Ipv4Addr::LOCALHOST, base + number));
-        flood(port, Transport::Tcp, frames() / 10, &mut chance);
-        let before = memory_of(who.process.id());
-        flood(port, Transport::Tcp, frames(), &mut chance);
-        let after = memory_of(who.process.id());
-        println!("interactive, port {number}: {} frames, {before} kB, then {after} kB", frames());
-        assert!(after < before + GROWTH, "memory grew from {before} kB to {after} kB");
-        who.wait_for("rejected 1024 incoming frames so far; last reason: ");
-    }
-    // With a million it was lost long ago.
-    client.type_line("release 1");
-    client.type_line("acquire 2");
-    client.wait_for("L2 acquired with token 2");
-}
-
-/// A message of a protocol that none of its nodes ever sends: every field is some number, most of them
-/// small, and now and then one of these.
-fn nonsense(protocol: &Erased, chance: &mut Chance, (short, long): (u32, u64)) -> EncodedValue {
-    loop {
-        let number = |_| match chance.below(24) {
-            0 => EncodedValue::of(&short).0,
-            1 => EncodedValue::of(&long).0,
-            2..6 => vec![u8::try_from(chance.below(128)).expect("small")],
-            _ => vec![u8::try_from(chance.below(4)).expect("small")],
-        };
-        let bytes: Vec<u8> = (0..40).flat_map(number).collect();
-        // As many of these bytes as make up a message.
-        let mut messages = (1..bytes.len()).map(|length| EncodedValue(bytes[..length].to_vec()));
-        if let Some(message) = messages.find(|bytes| protocol.message(bytes).is_ok()) {
-            return message;
-        }
-    }
-}
-
-pub(crate) fn a_server_bears_messages_that_make_no_sense() {
-    let shelf = Registry::shelf();
-    for lock in shelf.names() {
-        let protocol = shelf.erased(lock, &Scenario::new("by hand")).expect("known");
-        let servers = protocol.servers();
-        if servers == 0 {
-            continue;
-        }
-        let folder = tempfile::tempdir().expect("a folder");
-        let base = free_base();
-        let (port, data) = (base.to_string(), folder.path().display().to_string());
-        let mut server = ByHand::start(&["serve", lock, "--port", &port, "--data", &data]);
-        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, base + 1));
-        wait_until("it listens", || TcpStream::connect(address).is_ok());
-        let run = StableHasher::hash_of(&("by hand", lock, servers));
-        let mut chance = Chance::new(1, &lock);
-        let mut stream = TcpStream::connect(address).expect("it listens");
-        for number in 0..frames() {
-            let index = usize::try_from(chance.below(servers as u64 + 1)).expect("small");
-            let from = match index {
-                0 => ClientId(1).into(),
-                _ => ServerId::at(index - 1).into(),
-            };
-            let is_refused = number % 16 == 0;
-            let largest =
-                if is_refused { (u32::MAX, u64::MAX) } else { (u32::MAX >> 1, u64::MAX >> 1) };
-            let body = Packet::Lock(nonsense(&protocol, &mut chance, largest));
-            let letter = Envelope { from, to: ServerId(1).into(), sent: Time::ZERO, body };
-            let letter = enclose(run, &letter);
-            if is_refused {
-                connect_and_say(address, &letter);
-            } else {
-                stream.write_all(&letter).unwrap_or_else(|why| {
-                    panic!("{lock} ended or refused frame {number}: {why}; {}", server.last_words())
-                });
-            }
-        }
-        // It has read everything when it closes the connection too.
-        stream.shutdown(Shutdown::Write).expect("it is open");
-        let end = stream.read(&mut [0]);
-        let ended = server.process.try_wait().expect("it can be waited for");
-        assert!(matches!(end, Ok(0)) && ended.is_none(), "{lock} ended: {end:?}, {ended:?}");
-    }
 }

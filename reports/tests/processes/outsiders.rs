@@ -1,8 +1,8 @@
 //! Interference with a live run: files that others leave in the temporary folder, signals that they send
 //! to its processes.
 
-use locklab_protocols::time::Time;
-use locklab_scenarios::live::clocks::Epoch;
+use locklab_contract::time::Time;
+use locklab_real::supervision::clocks::Epoch;
 use nix::sys::signal::{Signal, kill};
 use nix::sys::stat::Mode;
 use nix::unistd::{Pid, mkfifo};

@@ -88,7 +88,11 @@ pub(crate) fn a_pause_past_its_lease_breaks_it_and_a_fence_saves_the_data() {
         place.run(&[&["real", "--quiet", "--json", "report.json"], &scenarios[..]].concat());
     let page = text(&output);
     let _report = std::fs::remove_file("report.json");
-    assert!(row(&page, "calm").contains("nothing"), "{page}");
+    // The lock is unfair, so a waiter can starve in any run. Nothing else may break without faults.
+    let calm = row(&page, "calm");
+    let is_harmless = |word| word == "nothing" || word == "progress";
+    assert!(calm.split_whitespace().skip(1).all(is_harmless), "{page}");
+    assert!(!calm.contains("progress") || page.contains("violated by starvation"), "{page}");
     let paused = row(&page, "gc-pause-past-lease");
     assert!(paused.contains("mutual-exclusion"), "{page}");
     assert_eq!(output.status.code(), Some(0), "{page}");

@@ -15,16 +15,17 @@ mod case;
 mod random;
 
 use case::{Claim, System};
-use locklab::advice::{Choice, FaultOutcome, LockLimits, Requirements};
-use locklab::contract::Guarantee;
-use locklab::scenarios::limits::measured;
-use locklab::scenarios::program;
-use locklab::scenarios::real::{self, Site, VirtualLibrary};
-use locklab::scenarios::registry::{RegisteredLock, Registry};
-use locklab::scenarios::scenario::{OwnNumbers, Scenario};
-use locklab::scenarios::validation::Pair;
-use locklab::sim::Recording;
-use locklab::spec::Verdict;
+use locklab_contract::contract::Guarantee;
+use locklab_core::spec::Verdict;
+use locklab_limits::advice::{Choice, FaultOutcome, LockLimits, Requirements};
+use locklab_limits::limits::measured;
+use locklab_limits::validation::Pair;
+use locklab_real as real;
+use locklab_real::{Site, VirtualLibrary};
+use locklab_scenarios::program;
+use locklab_scenarios::registry::{RegisteredLock, Registry};
+use locklab_scenarios::scenario::{Overrides, Scenario};
+use locklab_sim::Recording;
 use random::Random;
 use std::error::Error;
 use std::ops::Range;
@@ -67,7 +68,7 @@ fn open(pair: &Pair) -> Fallible<Registry> {
     let (mut adapter, recipe) = (real::adapter(&pair.adapter)?, real::recipe(&pair.server)?);
     adapter.about.options.extend(pair.options.clone());
     let site = Site::new(Path::new(env!("CARGO_BIN_EXE_locklab")))?;
-    let library = VirtualLibrary::open(site, (adapter, recipe), |it| eprintln!("warning: {it}"))?;
+    let library = VirtualLibrary::open(site, adapter, recipe, |it| eprintln!("warning: {it}"))?;
     Ok(library.without_repetition().add_to(Registry::empty()))
 }
 
@@ -108,7 +109,7 @@ impl Search<'_> {
     /// the product has no default.
     fn system(&self, block: u64) -> Fallible<System> {
         let random = &mut self.random("system", block);
-        let mut limits = self.limits(OwnNumbers::default())?;
+        let mut limits = self.limits(Overrides::default())?;
         if block % 2 == 1 {
             let lease = limits.lease_is_assumed.then(|| random.log_uniform(2_000, 40_000));
             let scale = lease.unwrap_or(self.pair.lease.as_millis() as u64);
@@ -117,7 +118,7 @@ impl Search<'_> {
                 false => random.log_uniform(100, scale * 4),
             };
             let [lease, hold] = [lease, Some(job)].map(|time| time.map(Duration::from_millis));
-            limits = self.limits(OwnNumbers { lease, hold, ..OwnNumbers::default() })?;
+            limits = self.limits(Overrides { lease, hold, ..Overrides::default() })?;
         }
         let servers = self.library.build(&Scenario::default()).servers() as u64;
         Ok(System {
@@ -129,7 +130,7 @@ impl Search<'_> {
         })
     }
 
-    fn limits(&self, system: OwnNumbers) -> Fallible<LockLimits> {
+    fn limits(&self, system: Overrides) -> Fallible<LockLimits> {
         let needs = Requirements { replicas: Some(false), system, ..Requirements::default() };
         let product = program::locks().entry(&self.pair.product)?;
         Ok(Choice::of(&needs, &[product], 1..2).candidates.remove(0).limits)
@@ -173,6 +174,6 @@ impl Search<'_> {
             return Ok(Some(false));
         }
         let is_open = matches!(run.verdicts[&Guarantee::MutualExclusion], Verdict::Unknown { .. });
-        Ok((!is_open && run.bites[0].struck.is_some()).then_some(true))
+        Ok((!is_open && run.hits[0].injected.is_some()).then_some(true))
     }
 }

@@ -7,10 +7,10 @@ mod limits;
 mod random;
 
 use crate::program::{locklab, locklab_in, stderr, stdout};
-use locklab::advice::{FaultOutcome, LimitTable, Safety};
-use locklab::report::Report;
-use locklab::scenarios::scenario::OwnNumbers;
-use locklab::terminal::Terminal;
+use locklab_formats::report::Report;
+use locklab_limits::advice::{FaultOutcome, LimitTable, Safety};
+use locklab_scenarios::scenario::Overrides;
+use locklab_text::terminal::Terminal;
 use serde_json::Value;
 
 /// Runs a command, and returns its output as one line.
@@ -229,7 +229,7 @@ fn a_malformed_trial_name_is_bad_input() {
 
 #[test]
 fn the_comparison_shows_products_at_their_defaults_and_algorithms_at_equal_leases() {
-    let table = LimitTable::measure(&[], &OwnNumbers::default());
+    let table = LimitTable::measure(&[], &Overrides::default());
     let product =
         |name| table.products.iter().find(|one| one.lock == name).expect("it is compared");
     assert_eq!(product("redisson").timeouts_ms["lease"], 30_000);
@@ -241,11 +241,12 @@ fn the_comparison_shows_products_at_their_defaults_and_algorithms_at_equal_lease
         families.map(|one| (one.limits.timeouts_ms["lease"], one.outlives_a_server)).collect();
     assert_eq!(families, [(10_000, false), (10_000, false), (10_000, true)]);
 
-    let text = locklab::tables::limits(&table, &Terminal::plain(100));
+    let text = locklab_formats::tables::limits(&table, &Terminal::plain(100));
     assert!(text.starts_with("Without fencing, every per-operation lock here can fail"), "{text}");
     let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(words.contains("use a row lock; an asynchronous failover can still lose"), "{text}");
-    let page = locklab::html::report(&Report { limits: Some(table.clone()), ..Report::default() });
+    let page =
+        locklab_formats::html::report(&Report { limits: Some(table.clone()), ..Report::default() });
     for limits in &table.products {
         assert_eq!(page.matches(&format!(">{}<title>", limits.lock)).count(), 2, "{}", limits.lock);
     }

@@ -10,8 +10,10 @@ mod experiments;
 mod generated_builds;
 mod import_details;
 mod invariants;
+mod partitions;
 mod projects;
 mod real_machine;
+mod secret_entrances;
 mod secrets;
 mod shop;
 mod start_order;
@@ -25,7 +27,8 @@ fn a_finding_is_reported_replayed_and_gated() {
     let story = ["2 charges, after a crash", "worker-1 -> payments POST /charge"];
     project.test("--json bug.json --junit bug.xml --html bug.html", 1, &story);
     assert!(project.read("bug.json").contains(r#""reproducible": true"#));
-    assert_eq!(project.read("bug.json").matches(r#""invariant": "one charge""#).count(), 2);
+    // The check has a row, a finding, and a variant with another kind of fault.
+    assert_eq!(project.read("bug.json").matches(r#""invariant": "one charge""#).count(), 3);
     assert!(project.read("bug.xml").contains(r#"failures="1""#));
     assert!(project.read("bug.html").contains("POST /charge"));
     project.expect("replay findings/shop-one-charge", 1, &["is still violated: 2 charges"]);

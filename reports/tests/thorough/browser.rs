@@ -22,11 +22,9 @@ pub(crate) fn browser() -> PathBuf {
     if let Some(path) = std::env::var_os("LOCKLAB_BROWSER") {
         return path.into();
     }
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let names = ["chromium", "chromium-browser", "google-chrome"];
-    std::env::split_paths(&path)
-        .flat_map(|directory| names.map(|name| directory.join(name)))
-        .find(|path| path.is_file())
+    ["chromium", "chromium-browser", "google-chrome"]
+        .into_iter()
+        .find_map(|name| which::which(name).ok())
         .expect("Chromium is not on the PATH: install it, or set LOCKLAB_BROWSER")
 }
 
@@ -190,7 +188,7 @@ fn charts_are_for_everybody() {
     let envelope = ["envelope", "ttl", "--over", "pause", "--over", "loss", "--seeds", "2"];
     let leases = ["lease", "ttl", "redlock", "--leases", "2s,10s", "--pause", "4s", "--seeds", "2"];
     let load = ["load", "ttl", "redlock", "--rate", "10", "--rate", "100", "--seeds", "1"];
-    let choice = ["choose", "--harm", "damage", "--have", "redis,kubernetes", "--seeds", "1"];
+    let choice = ["choose", "--impact", "damage", "--have", "redis,kubernetes", "--seeds", "1"];
     let found = folder.path().join("findings").display().to_string();
     let search =
         ["search", "--protocol", "ttl-naive", "--runs", "40", "--no-shrink", "--out", &found];

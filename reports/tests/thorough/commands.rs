@@ -15,7 +15,7 @@ fn a_check_that_stops_early_says_that_it_does_not_know() {
 
 #[test]
 fn every_built_in_lock_has_a_page() {
-    for lock in Registry::shelf().entries() {
+    for lock in Registry::builtin().entries() {
         let page = stdout(&locklab(&["about", lock.name(), "--details"]));
         assert!(page.contains("Do not use it when"), "{}", lock.name());
     }

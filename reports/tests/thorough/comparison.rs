@@ -1,8 +1,8 @@
 //! The comparison of every lock in every scenario, and the baseline that it is held against.
 
 use crate::program::{command, stderr, stdout};
-use locklab::gate::{Baseline, changes};
-use locklab::report::Report;
+use locklab_formats::gate::{Baseline, changes};
+use locklab_formats::report::Report;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::sync::OnceLock;

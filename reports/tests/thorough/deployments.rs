@@ -8,11 +8,13 @@ mod regions;
 
 use crate::outcomes::cell;
 use crate::program::{locklab_in, stderr, stdout};
-use locklab::scenarios::questions::Question::*;
-use locklab::scenarios::questions::{Question, Stall};
-use locklab_formats::envelope::{LeaseReport, LeaseRow, LeaseTime};
+use locklab_formats::envelope::LeaseReport;
 use locklab_formats::load::LoadReport;
-use locklab_formats::outcomes::{Column, SearchedReport};
+use locklab_formats::report::Report;
+use locklab_limits::advice::Column;
+use locklab_limits::envelope::{LeaseRow, LeaseTime};
+use locklab_scenarios::questions::Question::*;
+use locklab_scenarios::questions::{Question, Stall};
 use serde_json::Value;
 use std::process::Output;
 
@@ -48,29 +50,30 @@ impl Project {
         stdout(&self.run(command.split_once(" -- ").unwrap().1))
     }
 
-    fn compare(&self, arguments: &str) -> SearchedReport {
+    fn compare(&self, arguments: &str) -> Report {
         let output = self.run(&format!("compare {arguments} --format json"));
         assert_eq!(output.status.code(), Some(0), "compare {arguments}\n{}", stderr(&output));
-        SearchedReport::from_json(&stdout(&output)).unwrap()
+        Report::from_json(&stdout(&output)).unwrap()
     }
 
     fn lease(&self, arguments: &str) -> LeaseRow {
+        let arguments = arguments.replace("--lease ", "--leases ");
         let output = self.run(&format!("lease {arguments} --json lease.json"));
         assert!(matches!(output.status.code(), Some(0 | 3)), "{}", stderr(&output));
         serde_json::from_str::<LeaseReport>(&self.read("lease.json")).unwrap().rows.remove(0)
     }
 }
 
-fn column<'a>(results: &'a SearchedReport, lock: &str) -> &'a Column {
+fn column<'a>(results: &'a Report, lock: &str) -> &'a Column {
     &results.searches.as_ref().unwrap().columns[lock]
 }
 
-fn latency_us(results: &SearchedReport, lock: &str) -> Option<u64> {
+fn latency_us(results: &Report, lock: &str) -> Option<u64> {
     results.searches.as_ref().unwrap().costs[lock].latency_us
 }
 
 /// The stall of a cell in whole seconds; `None` if it never ends.
-fn stall(results: &SearchedReport, lock: &str, row: Question) -> Option<u64> {
+fn stall(results: &Report, lock: &str, row: Question) -> Option<u64> {
     match cell(results, lock, row).stall.expect("a stall").result {
         Stall::Millis(millis) => Some(millis / 1000),
         Stall::Endless => None,
@@ -92,7 +95,7 @@ fn a_job_that_outlasts_the_lease_is_reported_first_and_is_never_safe() {
         "{page}"
     );
     assert!(page.contains("redis-py. Without any fault, a second client is granted"), "{page}");
-    let results = SearchedReport::from_json(&project.read("r.json")).unwrap();
+    let results = Report::from_json(&project.read("r.json")).unwrap();
     let words = |lock| cell(&results, lock, NoFault).fenced.words();
     assert_eq!(words("ttl"), "no work done");
     assert_ne!(words("ttl-watchdog"), "no work done");
@@ -128,7 +131,7 @@ fn promises_apply_under_other_numbers_but_expectations_do_not() {
     project.page("compare raft --rtt 80ms --seeds 1");
     project.page("compare ttl --lease 500ms --seeds 1");
     let results = project.compare("ttl --lease 500ms --scenario calm");
-    assert!(results.report.cells.iter().any(|it| it.guarantee == "token-order" && it.promised));
+    assert!(results.cells.iter().any(|it| it.guarantee == "token-order" && it.promised));
     let status = |line| project.run(line).status.code();
     assert_eq!(
         status("compare ttl --lease 5s --scenario gc-pause-past-lease --require mutual-exclusion"),
@@ -158,8 +161,7 @@ fn an_election_is_judged_by_its_time_without_a_leader() {
     let page = project.page(&format!("{command} --json whole.json"));
     assert!(page.contains("postgres in elected-leader-paused: 25 s in the median run"), "{page}");
     assert!(!page.contains("100.0 %"), "{page}");
-    let searches =
-        SearchedReport::from_json(&project.read("whole.json")).unwrap().searches.unwrap();
+    let searches = Report::from_json(&project.read("whole.json")).unwrap().searches.unwrap();
     let gaps = &searches.elections[0].longest_gaps_ms;
     assert!(gaps.len() == 20 && gaps.iter().all(|gap| (8_000..20_000).contains(gap)), "{gaps:?}");
     (1..=2).for_each(|shard| {

@@ -1,8 +1,8 @@
 //! The gate passes harmless changes and fails harmful ones, with the seeds of a default comparison.
 
 use crate::program::{locklab_in, stderr, stdout};
-use locklab::gate::Baseline;
-use locklab::report::{Report, Seeds};
+use locklab_formats::gate::Baseline;
+use locklab_formats::report::{Report, Seeds};
 use std::process::Output;
 use tempfile::TempDir;
 
@@ -58,7 +58,7 @@ impl Project {
 
     fn baseline_runs(&self) -> Vec<u64> {
         let baseline = Baseline::from_json(&self.read("b.json")).expect("a baseline");
-        baseline.pairs.iter().filter_map(|pair| pair.runs).collect()
+        baseline.pairs.iter().map(|pair| pair.runs).collect()
     }
 
     fn gate(&self, setting: &str, code: i32) -> String {

@@ -1,7 +1,7 @@
 //! Results of the model checker join the report of a comparison: end to end, through the binary.
 
 use crate::program::{locklab_in, stderr, stdout};
-use locklab::report::{Report, ReportVerdict};
+use locklab_formats::report::{Report, ReportVerdict};
 use std::path::Path;
 
 fn read(folder: &Path, name: &str) -> String {
@@ -95,7 +95,9 @@ fn what_is_not_as_it_should_be_decides_how_the_command_ends() {
         let text = stdout(&output);
         assert_eq!(output.status.code(), Some(code), "{changes:?}: {text}{}", stderr(&output));
         assert!(text.contains(said), "no `{said}` in:\n{text}");
-        assert!(text.contains("no unexpected results"), "the runs are as they were");
+        let outcome =
+            if code == 3 { "the result is INCONCLUSIVE" } else { "no unexpected results" };
+        assert!(text.contains(outcome), "{text}");
         assert!(text.contains("1 configuration, 5440 states; 1 result is UNEXPECTED."), "{text}");
     };
     let blind = [("\"expected\": \"exhausted\"", "\"expected\": \"broken\"")];
@@ -145,7 +147,7 @@ fn what_is_no_check_gets_one_clear_message_and_nothing_is_written() {
         &with("cut.json"),
         "`cut.json` is not a model-checking report: the file is truncated: ",
     );
-    refused(&with("noise.json"), "`noise.json`: not a text file\n");
+    refused(&with("noise.json"), "cannot read `noise.json`: line 1, column 1 is not UTF-16LE text");
     refused(&with("none.json"), "cannot read `none.json`: ");
     refused(
         &with("report.json"),
@@ -192,7 +194,7 @@ fn the_gate_sees_what_got_worse_in_the_model() {
         let output = locklab_in(folder, &[&GATE[..], more].concat());
         (output.status.code(), stdout(&output))
     };
-    let report = ["--json", "report.json"];
+    let report = ["--report", "report.json"];
     let checked = ["--check", "check.json"];
     let made = gate(&[&report[..], &checked, &["--update"]].concat());
     assert_eq!(made.0, Some(0), "{}", made.1);

@@ -4,7 +4,7 @@
 #![cfg(unix)]
 
 use locklab::kit::{Feature, Lock, Request, Result, Settings};
-use locklab::scenarios::real::kit::serve_on;
+use locklab_kits::rust::serve_on;
 use serde_json::Value;
 use std::io::{BufRead, BufReader, Read, Write, pipe};
 use std::path::Path;

@@ -30,5 +30,4 @@ mod shards;
 mod small_lock;
 mod staging;
 mod untested;
-mod validation;
 mod virtual_time;

@@ -6,32 +6,33 @@ mod refutations;
 
 use crate::comparison::{Comparison, readme_comparison};
 use crate::program::{locklab, locklab_in, stderr, stdout};
-use locklab::report::{CellAssessment, Report};
-use locklab::scenarios::questions::{Case, Harm, Question};
-use locklab::{Registry, catalogue};
-use locklab_formats::outcomes::{Answer, Example, Safety, SearchedReport};
+use locklab::Registry;
+use locklab_formats::outcomes::{Answer, Example, Safety};
+use locklab_formats::report::{CellAssessment, Report};
+use locklab_scenarios::catalogue;
+use locklab_scenarios::questions::{Case, Harm, Question};
 use std::process::Output;
 use std::sync::LazyLock;
 
-static REFERENCE: LazyLock<SearchedReport> = LazyLock::new(|| {
+static REFERENCE: LazyLock<Report> = LazyLock::new(|| {
     let Comparison { output, report } = readme_comparison();
     assert_eq!(output.status.code(), Some(0), "{}", stderr(output));
-    SearchedReport::from_json(&std::fs::read_to_string(report).expect("written")).expect("a report")
+    Report::from_json(&std::fs::read_to_string(report).expect("written")).expect("a report")
 });
-static PRODUCTS: LazyLock<SearchedReport> = LazyLock::new(|| compare("etcd redisson postgres"));
+static PRODUCTS: LazyLock<Report> = LazyLock::new(|| compare("etcd redisson postgres"));
 
 fn run(line: &str) -> Output {
     locklab(&Vec::from_iter(line.split(' ')))
 }
 
-fn compare(arguments: &str) -> SearchedReport {
+fn compare(arguments: &str) -> Report {
     let output = run(&format!("compare {arguments} --format json"));
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
-    SearchedReport::from_json(&stdout(&output)).expect("a report")
+    Report::from_json(&stdout(&output)).expect("a report")
 }
 
-pub(crate) fn cell(results: &SearchedReport, lock: &str, row: Question) -> Answer {
-    Answer::of(&results.report, results.searches.as_ref(), lock, row)
+pub(crate) fn cell(results: &Report, lock: &str, row: Question) -> Answer {
+    Answer::of(results, lock, row)
 }
 
 /// A cell of the default comparison.
@@ -43,7 +44,7 @@ fn default_cell(lock: &str, row: Question) -> Answer {
 const LOCKS: [&str; 6] = ["ttl", "two-phase", "raft", "etcd", "redisson", "postgres"];
 
 fn built_in(locks: &[&str]) -> Registry {
-    Registry::shelf().only(locks).expect("built-in locks")
+    Registry::builtin().only(locks).expect("built-in locks")
 }
 
 #[test]
@@ -74,13 +75,13 @@ fn a_row_is_never_safer_than_one_whose_fault_it_includes() {
 
 #[test]
 fn the_model_checker_and_the_fenced_results_agree() {
-    use locklab::contract::{Guarantee, Protocol};
-    use locklab::models::{CheckOutcome, Limits, model_checks};
+    use locklab_contract::contract::Guarantee;
+    use locklab_models::{CheckOutcome, Limits, model_checks};
     let limits = Limits { threads: 1, breadth: 2_000_000, states: 1 };
     for lock in ["ttl", "two-phase", "raft"] {
         let checks = model_checks(&built_in(&[lock]).descriptions(), Default::default());
         let checks = checks.iter().filter(|it| it.protocol() == lock);
-        let (lost, kept): (Vec<_>, Vec<_>) = checks.partition(|it| it.system().lock.loses_disks());
+        let (lost, kept): (Vec<_>, Vec<_>) = checks.partition(|it| it.system().loses_disks);
         let [lost] = lost[..] else { panic!("{lock} needs one model with a lost disk") };
         let report = lost.check(limits, &mut |_| true);
         let repeats =
@@ -106,7 +107,7 @@ fn a_column_depends_on_neither_its_neighbours_nor_the_threads() {
         for row in Question::ALL {
             assert_eq!(cell(&other, lock, row), cell(usual, lock, row), "{lock} in {row:?}");
         }
-        let costs = |it: &SearchedReport| it.searches.as_ref().unwrap().costs[lock].clone();
+        let costs = |it: &Report| it.searches.as_ref().unwrap().costs[lock].clone();
         assert_eq!(costs(&other), costs(usual));
     }
 }
@@ -183,7 +184,9 @@ fn a_violation_in_any_search_is_unexpected_also_after_a_merge() {
     let merge = "merge 3.json 1.json 2.json -o merged.json";
     assert_eq!(run(merge).status.code(), Some(1));
     assert!(read("merged.json") == read("whole.json"));
-    let without_searches = Report::from_json(&read("3.json")).expect("a report").to_json();
+    let without_searches =
+        Report { searches: None, ..Report::from_json(&read("3.json")).expect("a report") }
+            .to_json();
     std::fs::write(directory.path().join("3.json"), without_searches).expect("writable");
     assert!(stderr(&run(merge)).contains("`3.json` lacks the searches"));
 }
@@ -195,7 +198,7 @@ fn a_saved_report_has_the_run_behind_each_link_also_with_overrides() {
     let read = |file| std::fs::read_to_string(directory.path().join(file)).expect("written");
     run("compare ttl --seeds 2 --lease 30s --pause 40s --json r.json");
     run("report r.json --html r.html");
-    let witnesses = SearchedReport::from_json(&read("r.json")).unwrap().searches.unwrap().witnesses;
+    let witnesses = Report::from_json(&read("r.json")).unwrap().searches.unwrap().witnesses;
     let html = read("r.html");
     let (table, rest) = html.split_once("</table>").expect("a table");
     let links = Vec::from_iter(table.split("href=\"#run/ttl/").skip(1));
@@ -214,7 +217,8 @@ fn a_saved_report_has_the_run_behind_each_link_also_with_overrides() {
 
 #[test]
 fn a_report_without_searches_calls_nothing_safe() {
-    let words = |row| Answer::of(&REFERENCE.report, None, "ttl", row).unfenced.words();
+    let report = Report { searches: None, ..REFERENCE.clone() };
+    let words = |row| Answer::of(&report, "ttl", row).unfenced.words();
     assert_eq!(words(Question::HolderCrashes), "none found");
     assert_eq!(words(Question::HolderPauses), "lost update");
 }
@@ -223,9 +227,7 @@ fn a_report_without_searches_calls_nothing_safe() {
 fn only_needs_the_other_locks_to_be_safe() {
     let sentence = "ttl is unsafe without fencing when a clock jumps";
     let mut results = REFERENCE.clone();
-    let page = |it: &SearchedReport| {
-        locklab::markdown::full_markdown(&it.report, it.searches.as_ref(), &[])
-    };
+    let page = |it: &Report| locklab_formats::markdown::markdown(it, &[]);
     assert!(page(&results).contains(&format!("Only {sentence}")));
     let mut evidence = results.searches.iter_mut().flat_map(|it| &mut it.evidence);
     let other = evidence.find(|it| it.protocol == "two-phase" && it.row == Question::ClockJumps);
@@ -284,9 +286,9 @@ fn no_default_search_is_shortened_and_none_refutes_a_limit() {
         assert_eq!(searches.evidence.iter().find(|evidence| evidence.shortened), None);
         assert!(searches.columns.values().all(|it| it.tolerated_pause.words() != "not tested"));
     }
-    let SearchedReport { report, mut searches } = REFERENCE.clone();
+    let mut searches = REFERENCE.searches.clone();
     searches.as_mut().unwrap().columns.get_mut("ttl").unwrap().max_pause_ms = 1;
-    let refuted = &SearchedReport::new(report, searches).searches.unwrap().columns["ttl"];
+    let refuted = &REFERENCE.clone().with_searches(searches).searches.unwrap().columns["ttl"];
     assert_eq!(refuted.tolerated_pause.words(), "not tested");
 }
 

@@ -1,15 +1,16 @@
 //! With their defaults, the fault tests and the model checker find the mistakes in a user's lock.
 
 mod defaults;
+mod known_bugs;
 mod plain_tests;
 mod quirky_lease;
 mod quorum_lease;
 
 use locklab::{FaultTests, Registry};
+use locklab_contract::contract::Guarantee;
+use locklab_contract::model::ModelSize;
 use locklab_models::defaults::{derived_models, walk_models, walk_steps};
 use locklab_models::{CheckOutcome, Limits, ModelCheck};
-use locklab_protocols::contract::Guarantee;
-use locklab_protocols::model::ModelSize;
 use quorum_lease::QuorumLease;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
@@ -84,7 +85,7 @@ fn a_derived_model_finds_a_lease_that_never_expires() {
 
 #[test]
 fn its_name_can_have_settings() {
-    let scenario = locklab::scenarios::scenario::Scenario::default();
+    let scenario = locklab_scenarios::scenario::Scenario::default();
     with("none", |locks| {
         let promises = |name, scenario: &_| locks.build(name, scenario).unwrap().promises();
         let named = promises("quorum-lease:lease=3s", &scenario);
@@ -96,17 +97,20 @@ fn its_name_can_have_settings() {
 #[test]
 fn a_cluster_without_roles_gets_the_faults_of_the_leader_on_each_server() {
     with("none", |locks| {
-        let all = locklab::catalogue::guests::catalogue_for(&locks).into_iter();
+        let all = locklab_scenarios::catalogue::guests::catalogue_for(&locks).into_iter();
         let own = all.filter(|it| {
             it.name.starts_with("raft-figure-8") && it.is_for(&*locks.entries()[0].build(it))
         });
         let names = [1, 2, 3].map(|server| format!("raft-figure-8-led-by-{server}-of-3"));
         let own = Vec::from_iter(own);
         assert_eq!(Vec::from_iter(own.iter().map(|it| it.name.clone())), names);
-        assert!(own[1].run::<QuorumLease>(1).bites.iter().all(|fault| fault.struck.is_some()));
+        assert!(own[1].run::<QuorumLease>(1).hits.iter().all(|fault| fault.injected.is_some()));
         // The gate finds a scenario by its name.
         assert_eq!(
-            locklab::catalogue::guests::admit(locklab::catalogue::find(&names[1]).unwrap(), &locks),
+            locklab_scenarios::catalogue::guests::admit(
+                locklab_scenarios::catalogue::find(&names[1]).unwrap(),
+                &locks
+            ),
             own[1]
         );
     });

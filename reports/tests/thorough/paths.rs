@@ -11,28 +11,25 @@
 //! show the seconds that client-go wrote during the run. `ilock` keeps readings that no message
 //! reveals, so it runs with frozen wall clocks.
 
+use locklab_contract::application::{Arrivals, LockDistribution};
+use locklab_contract::contract::{Clock, Erased, Event, HostEvent, Observation, Protocol, Reading};
+use locklab_contract::family::Description;
+use locklab_contract::id::NodeId;
+use locklab_contract::model::{Bounds, ModelConfig, ModelSize};
+use locklab_contract::system::{System, SystemConfig};
+use locklab_contract::text::UsageError;
+use locklab_contract::time::Time;
+use locklab_locks_redis::common::RedisSettings;
 use locklab_models::{CrashPoint, RouteCause, TraceStep, TraceValidator};
-use locklab_protocols::application::{Arrivals, LockDistribution};
-use locklab_protocols::contract::{
-    Clock, Erased, Event, HostEvent, Observation, Protocol, Reading,
-};
-use locklab_protocols::family::Description;
-use locklab_protocols::id::NodeId;
 use locklab_protocols::locks;
 use locklab_protocols::locks::ttl::Ttl;
-use locklab_protocols::model::{Bounds, ModelConfig, ModelSize};
-use locklab_protocols::redis::RedisSettings;
-use locklab_protocols::system::{System, SystemConfig};
-use locklab_protocols::text::UsageError;
-use locklab_protocols::time::Time;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::{Scenario, at};
 use locklab_scenarios::search::draw;
-use locklab_scenarios::sim::fault::{
-    ClockFreeze, DiskLoss, Fault, FaultDuration, FaultSpec, Target,
-};
-use locklab_scenarios::sim::outcome::{TraceEntry, TraceEvent};
-use locklab_scenarios::sim::{self, Plan, Recording};
+use locklab_sim as sim;
+use locklab_sim::fault::{ClockFreeze, DiskLoss, Fault, FaultDuration, FaultSpec, Target};
+use locklab_sim::outcome::{TraceEntry, TraceEvent};
+use locklab_sim::{Plan, Recording};
 use std::collections::{BTreeMap, BTreeSet};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
@@ -85,10 +82,14 @@ fn anything<P: Protocol>(protocol: P, plan: &Plan, readings: Vec<Reading>) -> Mo
             power_failures: u8::MAX,
             ..Bounds::default()
         },
+        loses_disks: false,
+        skips_idle_ticks: false,
+        chains_locks: false,
+        minority_starts: 0,
         constraint: None,
         prelude: None,
         servers: None,
-        alike: Vec::new(),
+        symmetric_nodes: Vec::new(),
         readings,
         watch: Vec::new(),
         breaks: Vec::new(),
@@ -301,7 +302,7 @@ fn is_in_the_model(scenario: &Scenario, servers: usize) -> bool {
         let harm = kind.harm();
         !harm.disks_lie && harm.kills != Some(DiskLoss::Wiped) && harm.operator.is_none()
     };
-    servers + scenario.clients < locklab_models::MOST_NODES
+    servers + scenario.clients < locklab_models::MAX_NODES
         && scenario.faults.iter().all(|fault| in_the_model(&fault.kind))
 }
 
@@ -329,8 +330,8 @@ fn freeze_wall_clocks(scenario: &mut Scenario) {
 
 /// Follows random runs of a lock.
 fn is_on_its_path(lock: &Description) {
-    let shelf = Registry::shelf();
-    let entry = shelf.entry(lock.name).expect("a lock of the shelf");
+    let builtin = Registry::builtin();
+    let entry = builtin.entry(lock.name).expect("a lock of the shelf");
     let mut looked = Looked::default();
     let mut number = 0;
     while looked.runs < RUNS {

@@ -1,7 +1,7 @@
 //! Product profiles on the command line.
 
 #[cfg(unix)]
-mod validate;
+mod commands;
 
 use crate::program::{locklab_in, stderr, stdout};
 
@@ -66,7 +66,7 @@ fn results_disclose_what_a_profile_omits() {
     let gap = "Only Quartz's row lock is simulated";
     assert_prints("run calm quartz --quiet", 0, &[gap]);
     assert_prints("compare --protocol quartz --scenario calm --seeds 1 --quiet", 0, &[gap]);
-    assert_prints("choose --harm waste --have quartz --seeds 1", 0, &[gap]);
+    assert_prints("choose --impact waste --have quartz --seeds 1", 0, &[gap]);
     assert_prints("run calm redisson --quiet", 0, &["the product's default of 30 s"]);
 }
 

@@ -1,21 +1,20 @@
 //! Guarantees that break in the model break in the simulator too: each counterexample is staged
 //! there, written down as an artifact, read again, and played.
 
-use locklab::staging::{
-    ClockRates, StagedRun, at_leisure, scenery, search_for_staging, stage_with,
+use locklab_contract::contract::Guarantee;
+use locklab_contract::model::{ModelSize, TICK};
+use locklab_core::spec::Verdict;
+use locklab_formats::staging::{
+    ClockRates, StagedRun, at_leisure, scenery, search_for_staging, stage,
 };
-use locklab_models::timed;
-use locklab_models::{CheckOutcome, Limits, ModelCheck, StoryStep, model_checks};
-use locklab_protocols::contract::{Guarantee, Protocol};
+use locklab_models::{CheckOutcome, Limits, ModelCheck, StoryStep, model_checks, timed};
 use locklab_protocols::locks::descriptions;
 use locklab_protocols::locks::ttl::models::ttl_border;
-use locklab_protocols::model::{ModelSize, TICK};
-use locklab_protocols::spec::Verdict;
 use locklab_scenarios::artifact::Artifact;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::sim::Recording;
-use locklab_scenarios::sim::fault::DiskLoss;
+use locklab_sim::Recording;
+use locklab_sim::fault::DiskLoss;
 use rayon::prelude::*;
 use std::collections::BTreeMap;
 
@@ -23,13 +22,13 @@ const LIMITS: Limits = Limits { threads: 1, breadth: 3_000_000, states: 3_000_00
 
 /// Saves an artifact, reads it again, and plays it: the same run, and the same break.
 fn plays_from_a_folder(play: &StagedRun<'_>, loss: DiskLoss) -> Result<Artifact, String> {
-    let (artifact, outcome) = stage_with(play, loss)?;
+    let (artifact, outcome) = stage(play, loss)?;
     let folder = tempfile::tempdir().map_err(|error| error.to_string())?;
-    let shelf = Registry::shelf();
-    let entry = shelf.entry(play.protocol)?;
+    let builtin = Registry::builtin();
+    let entry = builtin.entry(play.protocol)?;
     artifact.save(folder.path(), entry).map_err(|error| error.to_string())?;
-    let read = Artifact::load(folder.path(), &shelf.known())?;
-    let again = read.play(entry, Recording::Nothing);
+    let read = Artifact::load(folder.path(), &builtin.known())?;
+    let again = read.replay(entry, Recording::Nothing);
     assert_eq!(again.hash, outcome.hash, "it is the same run");
     let verdict = again.verdicts.get(&play.guarantee);
     assert!(matches!(verdict, Some(Verdict::Broken { .. })), "{verdict:?}");
@@ -51,7 +50,7 @@ fn staged(subject: &dyn ModelCheck) -> BTreeMap<Guarantee, Result<Artifact, Stri
             stage,
             rates: ClockRates::default(),
         };
-        let loses_disks = subject.system().lock.loses_disks();
+        let loses_disks = subject.system().loses_disks;
         let loss = if loses_disks { DiskLoss::Wiped } else { DiskLoss::UnsyncedLost };
         staged.insert(*guarantee, plays_from_a_folder(&play, loss));
     }
@@ -64,7 +63,7 @@ fn every_known_break_of_a_lock_on_the_shelf_plays_in_the_simulator() {
     // goes backwards has no schedule. Nor do the timeouts around a replica's lost disk, which the
     // table of `compare` shows in the simulator instead.
     let breaks = |subject: &dyn ModelCheck| {
-        if subject.system().lock.loses_disks() {
+        if subject.system().loses_disks {
             return subject.system().servers == 1;
         }
         !subject.breaks().is_empty()

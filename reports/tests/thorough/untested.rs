@@ -78,12 +78,12 @@ fn runs_that_were_given_up_make_no_baseline_and_can_be_played_again() {
     let here = Folder::with(&[("cut.toml", "name = 'cut'\nmost_events = 300")]);
     let compare = "compare --protocol ttl --seeds 2 --json r.json --scenario";
     here.says(
-        &format!("{compare} calm --first-seed 50 --most-events 500"),
+        &format!("{compare} calm --first-seed 50 --max-events 500"),
         3,
         "--seed 50 --max-events 500",
     );
     here.says(&format!("{compare} cut.toml"), 3, "unknown");
-    here.says("gate --baseline b.json --json r.json --update", 2, "the baseline would be empty");
+    here.says("gate --baseline b.json --report r.json --update", 2, "the baseline would be empty");
     here.says("load etcd --scenario cut.toml --seeds 1", 3, "stopped early");
 }
 
@@ -92,12 +92,12 @@ fn a_part_is_not_the_whole() {
     let here = Folder::with(&[]);
     here.says("compare --protocol ttl --scenario calm --shard 1/4 --json r.json", 0, "shard 1/4");
     here.says("report r.json", 3, "only shard 1 of 4");
-    here.says("gate --baseline b.json --json r.json --update", 2, "only shard 1/4");
+    here.says("gate --baseline b.json --report r.json --update", 2, "only shard 1/4");
 }
 
 #[test]
 fn inner_grants_serve_no_arrival() {
-    let deep = "name = 'deep'\nclients = 10\n[workload]\nlocks = 1000\nhold = '100ms'\ndepth = 3";
+    let deep = "name = 'deep'\nclients = 10\ngroup_commit = false\n[workload]\nlocks = 1000\nhold = '100ms'\ndepth = 3";
     let here = Folder::with(&[
         ("deep.toml", deep),
         ("few.toml", "name = 'few'\n[workload]\nsections = 5"),
@@ -108,7 +108,7 @@ fn inner_grants_serve_no_arrival() {
 
 #[test]
 fn a_lock_with_which_no_work_gets_done_is_named() {
-    let line = "choose --harm damage --have ttl --pause 4s --hold 60s --seeds 1";
+    let line = "choose --impact damage --have ttl --pause 4s --hold 60s --seeds 1";
     Folder::with(&[]).says(line, 3, "ttl: Not tested: no work gets done");
 }
 
@@ -165,7 +165,7 @@ fn an_untested_lock_has_the_same_exit_code_in_built_in_and_user_scenarios() {
 #[test]
 fn the_summary_of_an_untested_lock_agrees_with_the_exit_code() {
     let compare = "compare --scenario clock-freeze --protocol raft --seeds 3";
-    Folder::with(&[]).says(compare, 3, "INCONCLUSIVE: a lock was not tested");
+    Folder::with(&[]).says(compare, 3, "was not tested by any scenario");
 }
 
 #[test]

@@ -1,10 +1,10 @@
 //! Terminal capabilities, and text wrapping and colour.
 
-use std::fmt::Write;
 use std::io::IsTerminal;
+use textwrap::{Options, WordSplitter};
 
 /// The width of what does not go to a terminal.
-const USUAL_WIDTH: usize = 100;
+const DEFAULT_WIDTH: usize = 100;
 
 /// The abilities of the place that text goes to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -49,7 +49,7 @@ impl Terminal {
         let measured = || terminal_size::terminal_size().map(|(width, _)| usize::from(width.0));
         let width = columns.or_else(|| if is_terminal { measured() } else { None });
         Self {
-            width: width.unwrap_or(USUAL_WIDTH).clamp(60, 160),
+            width: width.unwrap_or(DEFAULT_WIDTH).clamp(60, 160),
             colours: is_terminal && set("NO_COLOR").is_none() && !is_dumb(),
         }
     }
@@ -70,25 +70,13 @@ impl Terminal {
 
     /// A text broken into lines that fit; all but the first begin with `indent` blanks.
     pub fn wrap(&self, text: &str, indent: usize) -> String {
-        let mut wrapped = String::new();
-        let mut column = 0;
-        // What stands before the text (a time, an indentation) stays as it is.
-        let start = text.len() - text.trim_start().len();
-        wrapped.push_str(&text[..start]);
-        column += start;
-        for (position, word) in text[start..].split(' ').enumerate() {
-            let length = word.chars().count();
-            if position > 0 && column + 1 + length > self.width && column > indent {
-                let _ = write!(wrapped, "\n{:indent$}", "");
-                column = indent;
-            } else if position > 0 {
-                wrapped.push(' ');
-                column += 1;
-            }
-            wrapped.push_str(word);
-            column += length;
-        }
-        wrapped
+        let hanging = " ".repeat(indent);
+        let options = Options::new(self.width)
+            .subsequent_indent(&hanging)
+            // Commands, paths and names such as `no-lost-update` must stay whole.
+            .break_words(false)
+            .word_splitter(WordSplitter::NoHyphenation);
+        textwrap::fill(text, options)
     }
 }
 
@@ -98,14 +86,12 @@ fn is_dumb() -> bool {
 }
 
 /// Returns true if somebody watches progress on a terminal that can draw a line anew.
-#[doc(hidden)]
 pub fn is_watched() -> bool {
     std::io::stderr().is_terminal() && !is_dumb()
 }
 
 /// A share as a percentage, with at least so many decimals, and with as many as it takes to tell it
 /// from nothing.
-#[doc(hidden)]
 pub fn percent(share: f64, decimals: usize) -> String {
     let percent = share * 100.0;
     let is_seen = |decimals: &usize| {
@@ -117,7 +103,6 @@ pub fn percent(share: f64, decimals: usize) -> String {
 }
 
 /// A number of things, each called by this word.
-#[doc(hidden)]
 pub fn many(number: impl TryInto<u64>, one: &str) -> String {
     let number = number.try_into().unwrap_or(u64::MAX);
     format!("{number} {one}{}", if number == 1 { "" } else { "s" })
@@ -135,6 +120,15 @@ mod tests {
             "  at  word word word word word word word word word word word\n      word"
         );
         assert!(wrapped.lines().all(|line| line.len() <= 60));
+    }
+
+    #[test]
+    fn words_stay_whole_and_colours_take_no_room() {
+        let terminal = Terminal { width: 20, colours: true };
+        let name = "a-name-that-is-longer-than-a-line";
+        assert_eq!(terminal.wrap(&format!("run {name} now"), 2), format!("run\n  {name}\n  now"));
+        let line = format!("progress is {}", terminal.paint(TextStyle::Bad, "violated"));
+        assert_eq!(terminal.wrap(&line, 2), line);
     }
 
     #[test]

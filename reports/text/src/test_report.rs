@@ -2,9 +2,10 @@
 
 use crate::terminal::{Terminal, TextStyle, many};
 use crate::visible::{visible, visible_record};
-use locklab_protocols::time::Time;
-use locklab_scenarios_core::test_report::{
-    DesignLimit, GuaranteeRow, StoryLine, StoryLineKind, TestFinding, TestReport,
+use locklab_contract::time::Time;
+use locklab_test_report::{
+    Acceptance, GuaranteeRow, LimitKind, StoryLine, StoryLineKind, TestFinding, TestReport,
+    Variant, Warning,
 };
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -12,12 +13,15 @@ use std::time::Duration;
 /// How a test has ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Outcome {
+    /// The user stopped it.
     Interrupted,
     /// An adapter check has a fatal problem.
     Untested,
     /// A bug was found that was not accepted.
     Failed,
+    /// No bug was found, but that proves little.
     Inconclusive,
+    /// No bug was found that was not accepted.
     Passed,
 }
 
@@ -82,27 +86,24 @@ pub fn coverage(report: &TestReport) -> String {
         suite.done,
         suite.planned,
     );
-    report.coverage().fold(runs, |text, sentence| text + " " + sentence)
+    report.coverage.iter().fold(runs, |text, sentence| text + " " + sentence)
 }
 
 /// The verdict on one guarantee.
 pub fn verdict(report: &TestReport, row: &GuaranteeRow) -> (TextStyle, String) {
-    let violates = |finding: &TestFinding| match invariant(finding) {
-        Some((name, _)) => name == visible(&report.name_of(row)),
-        None => finding.violates(row.guarantee),
-    };
+    let violates = |finding: &TestFinding| row.is_violated_by(finding);
     if report.new_findings().any(violates) {
         (TextStyle::Bad, "VIOLATED".to_owned())
     } else if report.findings.iter().any(violates) {
         (TextStyle::Dim, "violated (accepted)".to_owned())
-    } else if report.has_unreported(&report.name_of(row)) {
+    } else if row.warning.is_some() {
         (TextStyle::Dim, "violated in a run that is not a finding; see the warning".to_owned())
     } else if row.exercised_runs == 0 {
         (TextStyle::Dim, "not exercised".to_owned())
     } else {
         let limits = || report.design_limits.iter().filter(|it| it.guarantee == row.guarantee);
         let runs = many(row.exercised_runs, "run");
-        match limits().any(DesignLimit::concerns_deployment) {
+        match limits().any(|it| it.kind == LimitKind::Deployment) {
             true => (
                 TextStyle::Dim,
                 format!("held in {runs}, but not after a server fault; see the limits below"),
@@ -117,29 +118,40 @@ pub fn verdict(report: &TestReport, row: &GuaranteeRow) -> (TextStyle, String) {
 
 /// The facts of a finding, each with its label.
 pub fn facts(library: &str, finding: &TestFinding) -> Vec<(&'static str, String)> {
-    let faults = if finding.faults.is_empty() {
-        "none".to_owned()
-    } else {
-        finding.fault_kinds().join(", ")
-    };
     let lease = Duration::from_millis(finding.lease_ms);
     let mut facts = vec![
         ("Library", format!("{library}, with a lease of {lease:?}")),
-        ("Expected", finding.expected().to_owned()),
-        ("Observed", finding.summary.clone()),
-        ("Faults", faults),
+        ("Expected", finding.rule.describe().to_owned()),
+        ("Observed", observation(finding)),
+        ("Faults", listed(&finding.qualified_faults(), "none")),
     ];
-    facts.extend(finding.consequences().map(|event| ("Later", event.to_owned())));
+    facts.extend(finding.harms.iter().filter_map(|it| Some(("Later", it.evidence.clone()?))));
     let mut shown = BTreeSet::new();
-    let variants = finding.variants().filter(|variant| shown.insert(*variant));
-    facts.extend(variants.map(|variant| ("Variant", variant.to_owned())));
-    if let Some((name, observed)) = invariant(finding) {
-        facts.splice(..3, [("Expected", name), ("Observed", observed.to_owned())]);
+    let variants = finding.variants.iter().map(variant).filter(|it| shown.insert(it.clone()));
+    facts.extend(variants.map(|variant| ("Variant", variant)));
+    if let Some(name) = &finding.invariant {
+        let name = visible(name).into_owned();
+        facts.splice(..2, [("Expected", name)]);
     }
     if !finding.reproducible {
         facts.push(("Warning", "a second run differed, so the replay may not show it".to_owned()));
     }
     facts
+}
+
+/// What happened, for a place that also names the check or the guarantee.
+pub fn observation(finding: &TestFinding) -> String {
+    if finding.invariant.is_some() { finding.summary.clone() } else { finding.description() }
+}
+
+fn listed(faults: &[String], none: &str) -> String {
+    if faults.is_empty() { none.to_owned() } else { faults.join(", ") }
+}
+
+fn variant(variant: &Variant) -> String {
+    let faults = listed(&variant.qualified_faults(), "no fault");
+    let text = format!("{} ({faults}): {}", variant.guarantee, variant.description());
+    if variant.replay.is_empty() { text } else { format!("{text}; see `{}`", variant.replay) }
 }
 
 /// Explains the names and arrows of a story.
@@ -153,12 +165,7 @@ const APPLICATION_LEGEND: &str = "`->` is a worker's request, `=>` or `<-` its r
 
 /// The legend that fits a finding.
 pub fn legend(finding: &TestFinding) -> &'static str {
-    if finding.invariant().is_some() { APPLICATION_LEGEND } else { LEGEND }
-}
-
-/// The name of the check that a finding violates, as it is shown, and what was observed.
-pub fn invariant(finding: &TestFinding) -> Option<(String, &str)> {
-    finding.invariant().map(|(name, observed)| (visible(&name).into_owned(), observed))
+    if finding.invariant.is_some() { APPLICATION_LEGEND } else { LEGEND }
 }
 
 /// A story, one event per line.
@@ -184,8 +191,8 @@ pub fn finding(library: &str, finding: &TestFinding, terminal: &Terminal) -> Str
     for (label, text) in facts(library, finding) {
         page += &format!("{}\n", terminal.wrap(&format!("  {label:<9} {text}"), 12));
     }
-    page += &format!("\n{}\n", story(finding.steps(), terminal));
-    if finding.invariant().is_some() {
+    page += &format!("\n{}\n", story(&finding.story, terminal));
+    if finding.invariant.is_some() {
         page += &format!("{}\n", terminal.wrap(&format!("  Legend    {APPLICATION_LEGEND}"), 12));
     }
     if !finding.replay.is_empty() {
@@ -196,7 +203,7 @@ pub fn finding(library: &str, finding: &TestFinding, terminal: &Terminal) -> Str
 
 /// The names that accept a finding, as keys for `accepted.toml`.
 fn signatures(finding: &TestFinding) -> String {
-    finding.signatures().iter().map(|name| format!("  Signature \"{name}\"\n")).collect()
+    finding.accepting_names().iter().map(|name| format!("  Signature \"{name}\"\n")).collect()
 }
 
 /// The verdict on a library, and the limit that its users most need to know.
@@ -207,7 +214,7 @@ fn opening(report: &TestReport, terminal: &Terminal) -> String {
     let mut page = format!("{}\n\n", terminal.wrap(&conclusion(report), 0));
     let mut limits =
         report.design_limits.iter().filter(|it| report.reason_for(&it.name()).is_none());
-    if let Some(limit) = limits.find(|it| it.concerns_overruns()) {
+    if let Some(limit) = limits.find(|it| it.kind == LimitKind::Overrun) {
         let advice = "Like every lock of its class, it can have two holders: one that is paused or \
                       overruns its lease is not alone. Protect the data with a fencing token.";
         page += &format!("{}\n  {}\n\n", terminal.wrap(advice, 0), limit.example);
@@ -243,18 +250,18 @@ pub fn text(report: &TestReport, stories: bool, terminal: &Terminal) -> String {
             true => finding(&report.library, found, terminal),
             false => format!(
                 "{}  {}\n{}",
-                paragraph(&format!("BUG {}: {}", found.title(), found.summary), 2),
+                paragraph(&format!("BUG {}: {}", found.title(), found.description()), 2),
                 found.replay,
                 signatures(found)
             ),
         };
         page.push('\n');
     }
-    let names = report.guarantees.iter().map(|row| report.name_of(row).chars().count());
+    let names = report.guarantees.iter().map(|row| row.name().chars().count());
     let width = names.fold(24, usize::max).min(60);
     for row in &report.guarantees {
         let (style, verdict) = verdict(report, row);
-        page += &format!("  {:<width$} {}\n", report.name_of(row), terminal.paint(style, &verdict));
+        page += &format!("  {:<width$} {}\n", row.name(), terminal.paint(style, &verdict));
     }
     let limits = report.design_limits.iter().filter(|it| report.reason_for(&it.name()).is_none());
     if limits.clone().next().is_some() {
@@ -264,17 +271,17 @@ pub fn text(report: &TestReport, stories: bool, terminal: &Terminal) -> String {
         let (guarantee, runs) = (limit.guarantee, many(limit.runs, "run"));
         let text = format!("  {guarantee} assumes that {} ({runs})", limit.assumption);
         page += &paragraph(&format!("{text} [{}]", limit.name()), 4);
-        if limit.concerns_deployment() {
+        if limit.kind == LimitKind::Deployment {
             page += &format!("    {}\n", limit.example);
         }
     }
     page.push('\n');
-    for (name, reason) in report.accepted() {
+    for Acceptance { name, reason } in &report.accepted {
         page += &paragraph(&format!("accepted: {name}: {reason}"), 2);
     }
-    for (name, warning) in report.named_warnings() {
+    for Warning { name, text } in &report.warnings.0 {
         let name = if name.is_empty() { String::new() } else { format!(" [{name}]") };
-        page += &format!("warning: {warning}{name}\n");
+        page += &format!("warning: {text}{name}\n");
     }
     page + &paragraph(&coverage(report), 0) + &paragraph(&conclusion(report), 0)
 }

@@ -4,24 +4,13 @@
 //! overrides and zero-width characters are shown as escapes such as `\u{1b}` in all human-readable
 //! output. JSON output keeps the original text.
 
+use locklab_contract::text::is_hidden;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::ser::{CharEscape, CompactFormatter, Formatter, Serializer};
 use std::borrow::Cow;
 use std::io::{self, Write};
 use std::path::Path;
-
-/// Returns true for a character that is not seen itself, but does something: controls, breaks, marks of
-/// direction, marks without a width, tags, and what XML forbids.
-pub fn is_hidden(sign: char) -> bool {
-    sign.is_control()
-        || matches!(
-            sign,
-            '\u{ad}' | '\u{61c}' | '\u{180e}' | '\u{feff}' | '\u{fff9}'..='\u{fffb}'
-                | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}'
-                | '\u{fffe}' | '\u{ffff}' | '\u{e0000}'..='\u{e007f}'
-        )
-}
 
 fn escaped(text: &str, is_escaped: impl Fn(char) -> bool) -> Cow<'_, str> {
     if !text.contains(&is_escaped) {

@@ -116,7 +116,7 @@ class Etcd(Adapter):
         return not self.locks[lock]["over"].is_set()
 
     def release(self, lock):
-        mine = self.locks.pop(lock)
+        mine = self.locks[lock]
         was_held = not mine["over"].is_set()
         mine["over"].set()
         self.ask("lock/unlock", 1, key=mine["key"])

@@ -53,7 +53,7 @@ class Kazoo(Adapter):
         return True if self.client.state == KazooState.CONNECTED else None
 
     def release(self, lock):
-        mine = self.locks.pop(lock)
+        mine = self.locks[lock]
         # The library says that it was released, whether its place in the line was still there or not.
         try:
             return self.client.exists(f"{mine.path}/{mine.node}") is not None

@@ -38,7 +38,7 @@ class PythonRedisLock(Adapter):
 
     def release(self, lock):
         try:
-            self.locks.pop(lock).release()
+            self.locks[lock].release()
             return True
         except redis_lock.NotAcquired:
             return False

@@ -26,7 +26,7 @@ class Tooz(Adapter):
         return bool(self.locks[lock].is_still_owner())
 
     def release(self, lock: str) -> bool:
-        return bool(self.locks.pop(lock).release())
+        return bool(self.locks[lock].release())
 
 
 run(Tooz())

@@ -2,12 +2,12 @@
 
 use super::wakeup::Wakeup;
 use super::{AsyncLock, Context, Result};
-use locklab_host::line_protocol::{
+use locklab_driver::line_protocol::{
     AdapterAnswer, AdapterDescription, AdapterEvent, AdapterLine, AdapterMessage, AdapterOperation,
     AdapterRequest, AdapterResult, ReleaseOutcome,
 };
-use locklab_sim::chance::Chance;
 use locklab_sim::fault::{Call, Cancellation};
+use locklab_sim::rng::SimRng;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::future::poll_fn;
@@ -31,7 +31,7 @@ pub(super) struct MailboxState {
     /// Lines for the story.
     pub(super) log: Vec<String>,
     /// The active `cancel` faults, by position in the plan.
-    pub(super) cancellations: BTreeMap<usize, (Cancellation, Chance)>,
+    pub(super) cancellations: BTreeMap<usize, (Cancellation, SimRng)>,
     /// The faults that cancelled a call since the host last looked.
     pub(super) hits: Vec<usize>,
     /// Whether an acquire or a release is in progress.
@@ -97,9 +97,8 @@ impl Mailbox {
     /// Decides whether a call is cancelled at this point.
     fn cancels(&self, call: Call) -> bool {
         let mut state = self.state();
-        let fault = state.cancellations.iter_mut().find_map(|(fault, (cancellation, chance))| {
-            (cancellation.applies_to(call) && chance.percent(cancellation.percent))
-                .then_some(*fault)
+        let fault = state.cancellations.iter_mut().find_map(|(fault, (cancellation, rng))| {
+            (cancellation.applies_to(call) && rng.percent(cancellation.percent)).then_some(*fault)
         });
         state.hits.extend(fault);
         fault.is_some()

@@ -3,9 +3,9 @@
 // Without madsim nothing runs, so the host's side of these types is unused.
 #![cfg_attr(not(madsim), allow(dead_code))]
 
-use locklab_host::environment::ClockChange;
-use locklab_protocols::contract::{Clock as ClockKind, Reading};
-use locklab_protocols::time::{Time, nanos};
+use locklab_contract::contract::{Clock as ClockKind, Reading};
+use locklab_contract::time::{Time, nanos};
+use locklab_driver::environment::ClockChange;
 use locklab_sim::clock::Clocks;
 #[cfg(madsim)]
 use madsim::time::sleep;

@@ -2,8 +2,8 @@
 
 use super::AsyncLock;
 use super::promises::default_promises;
-use locklab_host::declaration::Declaration;
-use locklab_protocols::contract::{Promise, Semantics};
+use locklab_contract::contract::{Promise, Semantics};
+use locklab_driver::declaration::Declaration;
 use std::time::Duration;
 #[cfg(madsim)]
 use {super::Context, super::client::Mailbox, std::pin::Pin};
@@ -14,7 +14,9 @@ type LocalFuture<T> = Pin<Box<dyn Future<Output = T>>>;
 /// An [`AsyncLock`] with its type erased, so that the host is compiled only once.
 #[derive(Clone, Copy, Debug)]
 pub struct Definition {
+    /// Its name in reports.
     pub name: &'static str,
+    /// The number of its servers.
     pub servers: usize,
     pub(super) declaration: Declaration,
     adjust_promises: fn(Vec<Promise>, Duration) -> Vec<Promise>,
@@ -25,6 +27,7 @@ pub struct Definition {
 }
 
 impl Definition {
+    /// The definition of this lock.
     pub fn of<L: AsyncLock>() -> Self {
         const {
             assert!(L::SERVERS > 0, "an async lock needs at least one server");
@@ -50,11 +53,13 @@ impl Definition {
         }
     }
 
+    /// The semantics that it declares.
     pub fn semantics(&self) -> Semantics {
         let Declaration { leases, renews, tokens, .. } = self.declaration;
         Semantics { fenced: tokens, renews, keeps_until_released: !leases, ..Semantics::default() }
     }
 
+    /// Its promises with this lease.
     pub fn promises(&self, lease: Duration) -> Vec<Promise> {
         (self.adjust_promises)(default_promises(self.declaration, lease), lease)
     }

@@ -7,20 +7,21 @@ use super::network::SimulatedNetwork;
 use super::panics::{self, Origin};
 use super::renewals::RenewalMonitor;
 use super::wakeup::Wakeup;
-use locklab_host::RealError;
-use locklab_host::environment::{AdapterOutput, ClockChange, Environment, Notice};
-use locklab_host::host::node_ids;
-use locklab_host::line_protocol::v2::{Line, Operation, Request};
-use locklab_host::line_protocol::{AdapterLine, AdapterRequest, AdapterResult};
-use locklab_protocols::id::{ClientId, NodeId, ServerId};
-use locklab_protocols::panics::Panic;
-use locklab_protocols::stable_hash::StableHasher;
-use locklab_protocols::time::{Time, nanos};
+use locklab_contract::id::{ClientId, NodeId, ServerId};
+use locklab_contract::stable_hash::StableHasher;
+use locklab_contract::time::{Time, nanos};
+use locklab_core::panics::Panic;
+use locklab_core::spec::ViolationCause;
+use locklab_driver::RealError;
+use locklab_driver::environment::{AdapterOutput, ClockChange, Environment, Notice};
+use locklab_driver::host::node_ids;
+use locklab_driver::line_protocol::v2::{Line, Operation, Request};
+use locklab_driver::line_protocol::{AdapterLine, AdapterRequest, AdapterResult};
 use locklab_sim::aim::NodeSet;
-use locklab_sim::chance::Chance;
 use locklab_sim::fault::{Cancellation, DiskLoss, ResetEnds};
 use locklab_sim::links::LinkRule;
 use locklab_sim::outcome::{TraceEntry, TraceEvent};
+use locklab_sim::rng::SimRng;
 use locklab_sim::trace::STDERR_PREFIX;
 use locklab_sim::{Plan, runs_are_stopped};
 use madsim::fs::FsSim;
@@ -29,6 +30,7 @@ use madsim::plugin::{Simulator, simulator};
 use madsim::runtime::Runtime;
 use madsim::task::spawn_local;
 use madsim::time::TimeHandle;
+use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -44,7 +46,7 @@ const SERVER_STARTUP: Duration = Duration::from_millis(100);
 #[derive(Clone, Debug)]
 pub(super) enum Failure {
     /// The code under test panicked, or a server returned an error.
-    Crash(String),
+    Crash(ViolationCause, String),
     /// The run could not be completed.
     Abandoned(String),
 }
@@ -128,7 +130,7 @@ impl MadsimEnvironment {
             notices: Vec::new(),
             failure: Arc::default(),
             waits: 0,
-            max_events: plan.most_events,
+            max_events: plan.max_events,
             runtime,
         };
         (0..definition.servers).for_each(|slot| environment.start_server(slot));
@@ -168,8 +170,12 @@ impl MadsimEnvironment {
         let (failure, wakeup) = (Arc::clone(&self.failure), self.wakeup.clone());
         self.spawn(slot, move |context| async move {
             if let Err(error) = serve(context).await {
-                failure
-                    .get_or_init(|| Failure::Crash(format!("{id} exited with an error: {error}")));
+                failure.get_or_init(|| {
+                    Failure::Crash(
+                        ViolationCause::Check,
+                        format!("{id} exited with an error: {error}"),
+                    )
+                });
                 wakeup.raise();
             }
         });
@@ -197,7 +203,8 @@ impl MadsimEnvironment {
             return Failure::Abandoned("a task kept running without ever waiting".to_owned());
         }
         let node = self.nodes.iter().find(|node| Origin::Node(node.madsim) == origin);
-        Failure::Crash(node.map_or_else(|| panic.reason("a task"), |node| panic.reason(node.id)))
+        let reason = node.map_or_else(|| panic.reason("a task"), |node| panic.reason(node.id));
+        Failure::Crash(ViolationCause::Panic, reason)
     }
 
     fn report_client_activity(&self, notices: &mut Vec<Notice>) {
@@ -361,7 +368,7 @@ impl Environment for MadsimEnvironment {
         unreachable!("scenarios that reset connections are rejected")
     }
 
-    fn change_clock(&mut self, slot: usize, change: ClockChange) -> Result<(), String> {
+    fn change_clock(&mut self, slot: usize, change: ClockChange) -> io::Result<()> {
         // Clock faults are outside the promise, and may affect a lease long after they end.
         self.renewals.disturbed(Time(u64::MAX));
         self.nodes[slot].context.clock.change(self.time.elapsed(), change);
@@ -387,8 +394,8 @@ impl Environment for MadsimEnvironment {
             state.cancellations.remove(&fault);
             return;
         };
-        let chance = Chance::new(self.seed, &("cancel", client as u64, self.now()));
-        state.cancellations.insert(fault, (cancellation, chance));
+        let rng = SimRng::new(self.seed, &("cancel", client as u64, self.now()));
+        state.cancellations.insert(fault, (cancellation, rng));
         // A call that is already suspended can be cancelled too.
         state.wake();
     }

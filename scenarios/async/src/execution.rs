@@ -2,13 +2,14 @@
 
 use super::definition::Definition;
 use super::environment::{Failure, MadsimEnvironment};
-use locklab_host::RealError;
-use locklab_host::host::{self, RunMode, RunSpec};
-use locklab_host::seeded::{empty_outcome, mark_inconclusive};
-use locklab_protocols::contract::Guarantee;
-use locklab_protocols::spec::{Goal, Verdict};
-use locklab_protocols::stable_hash::StableHasher;
-use locklab_sim::outcome::never_felt;
+use locklab_contract::contract::Guarantee;
+use locklab_contract::goal::Goal;
+use locklab_contract::stable_hash::StableHasher;
+use locklab_core::spec::Verdict;
+use locklab_driver::RealError;
+use locklab_driver::host::{self, RunMode, RunSpec};
+use locklab_driver::seeded::{empty_outcome, mark_inconclusive};
+use locklab_sim::outcome::ineffective_fault;
 use locklab_sim::{Plan, RunOutcome};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -19,10 +20,15 @@ const STACK_SIZE: usize = 16 << 20;
 
 /// What to run.
 pub struct Execution {
+    /// The lock.
     pub definition: Definition,
+    /// The workload and the faults.
     pub plan: Arc<Plan>,
+    /// The lease that the clients are given.
     pub lease: Duration,
+    /// The seed of all random decisions.
     pub seed: u64,
+    /// True if a trace is recorded.
     pub traces: bool,
 }
 
@@ -62,7 +68,7 @@ impl Execution {
             Err(_) => Some(Failure::Abandoned("the run was interrupted".to_owned())),
         });
         // The monitors cannot decide these two, because they do not see inside the nodes.
-        let held = never_felt(&outcome.bites).map_or(Verdict::Held, Verdict::not_exercised);
+        let held = ineffective_fault(&outcome.hits).map_or(Verdict::Held, Verdict::not_exercised);
         if definition.declaration.renews {
             let verdict = environment.renewals.violation().unwrap_or_else(|| held.clone());
             outcome.verdicts.insert(Guarantee::LeaseKept, verdict);
@@ -77,9 +83,9 @@ impl Execution {
 /// that the run cannot support.
 fn conclude(outcome: &mut RunOutcome, failure: Option<Failure>) {
     match failure {
-        Some(Failure::Crash(reason)) => {
+        Some(Failure::Crash(cause, reason)) => {
             mark_inconclusive(outcome, &format!("the run ended at {}: {reason}", outcome.end));
-            let verdict = Verdict::Broken { at: outcome.end, reason };
+            let verdict = Verdict::Broken { at: outcome.end, reason, cause };
             outcome.verdicts.insert(Guarantee::Agreement, verdict);
         }
         Some(Failure::Abandoned(reason)) => {

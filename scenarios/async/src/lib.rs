@@ -9,12 +9,10 @@
 #[cfg(madsim)]
 mod client;
 mod context;
-#[doc(hidden)]
 pub mod definition;
 #[cfg(madsim)]
 mod environment;
 #[cfg(madsim)]
-#[doc(hidden)]
 pub mod execution;
 #[cfg(madsim)]
 mod network;
@@ -28,7 +26,7 @@ mod wakeup;
 
 pub use context::{Clock, Context};
 
-use locklab_protocols::contract::Promise;
+use locklab_contract::contract::Promise;
 use std::time::Duration;
 
 /// The result of a call into the code under test. Any error type converts with `?`.

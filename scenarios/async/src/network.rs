@@ -7,8 +7,8 @@
 //! of `loss` are the expected number of drops. A cut counts as hit if the nodes at both ends of a
 //! link are using the network.
 
-use locklab_host::environment::Notice;
-use locklab_protocols::text::percent::Percent;
+use locklab_contract::text::percent::Percent;
+use locklab_driver::environment::Notice;
 use locklab_sim::fault::LinkFault;
 use locklab_sim::links::LinkRule;
 use locklab_sim::network::Network;
@@ -100,14 +100,14 @@ impl SimulatedNetwork {
 
     /// Sets madsim's controls to the base network with all active rules.
     pub(super) fn configure(&mut self) {
-        let (mut least, mut most) = (self.base.delay.plain(), self.base.delay.most());
+        let (mut least, mut most) = (self.base.delay.plain(), self.base.delay.longest());
         let mut delivered = 1.0 - fraction(self.base.loss_percent);
         let mut clogged = BTreeSet::new();
         for rule in &self.rules {
             match rule.policy {
                 LinkFault::Cut => clogged.extend(&rule.links),
                 LinkFault::Loss { percent } => delivered *= 1.0 - fraction(percent),
-                LinkFault::Delay(by) => (least, most) = (least + by.plain(), most + by.most()),
+                LinkFault::Delay(by) => (least, most) = (least + by.plain(), most + by.longest()),
                 LinkFault::Duplicate { .. }
                 | LinkFault::Reorder { .. }
                 | LinkFault::RenewalLoss => {

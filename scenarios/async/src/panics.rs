@@ -4,7 +4,7 @@
 //! the panic begins.
 
 use super::wakeup::BusyLoop;
-use locklab_protocols::panics::{Panic, catch_with};
+use locklab_core::panics::{Panic, catch_with};
 use madsim::task::NodeId;
 use std::cell::Cell;
 use std::panic::PanicHookInfo;

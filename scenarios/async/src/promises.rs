@@ -1,7 +1,7 @@
 //! The default promises of an async lock.
 
-use locklab_host::declaration::Declaration;
-use locklab_protocols::contract::{Assumption, Guarantee, Pace, Promise};
+use locklab_contract::contract::{Assumption, Guarantee, Pace, Promise};
+use locklab_driver::declaration::Declaration;
 use std::time::Duration;
 
 /// The longest time for which madsim holds back the data of a connection after a cut has ended.

@@ -4,9 +4,9 @@
 //! A brief cut is no excuse, because a failed renewal must be retried.
 
 use super::promises::MAX_RETRANSMISSION_DELAY;
-use locklab_protocols::id::NodeId;
-use locklab_protocols::spec::Verdict;
-use locklab_protocols::time::Time;
+use locklab_contract::id::NodeId;
+use locklab_contract::time::Time;
+use locklab_core::spec::Verdict;
 use std::collections::VecDeque;
 use std::time::Duration;
 
@@ -58,7 +58,7 @@ impl RenewalMonitor {
                 millis => format!("links were cut for only {millis} ms"),
             };
             let reason = format!("{client} did not renew its lease of {lease:?}, although {cause}");
-            self.violation.get_or_insert(Verdict::Broken { at: now, reason });
+            self.violation.get_or_insert(Verdict::broken(now, reason));
         }
     }
 

@@ -35,7 +35,7 @@ class Manager(Adapter):
         return self.locks[lock].valid
 
     async def release(self, lock: str) -> None:
-        await self.manager.unlock(self.locks.pop(lock))
+        await self.manager.unlock(self.locks[lock])
 
 
 run(Manager())

@@ -43,7 +43,7 @@ class ReadWrite(Adapter):
 
     def release(self, lock: str) -> None:
         # The library does not report whether the lock was still held.
-        self.locks.pop(lock).release()
+        self.locks[lock].release()
 
 
 run(ReadWrite())

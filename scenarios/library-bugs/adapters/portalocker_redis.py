@@ -45,7 +45,7 @@ class Portalocker(Adapter):
 
     def release(self, lock: str) -> bool:
         was_held = self.check(lock)
-        mine = self.locks.pop(lock)
+        mine = self.locks[lock]
         mine.__exit__(None, None, None) if self.uses_with else mine.release()
         return was_held
 

@@ -41,7 +41,7 @@ class Renewer(Adapter):
 
     def release(self, lock: str) -> bool:
         try:
-            self.locks.pop(lock).release()
+            self.locks[lock].release()
         except redis_lock.NotAcquired:
             return False
         return True

@@ -24,7 +24,7 @@ class Tooz(Adapter):
         return bool(self.locks[lock].acquire(blocking=wait or False))
 
     def release(self, lock: str) -> bool:
-        return bool(self.locks.pop(lock).release())
+        return bool(self.locks[lock].release())
 
 
 run(Tooz())

@@ -69,12 +69,6 @@ def report_of(name: str, arguments: argparse.Namespace) -> Table:
     return result
 
 
-def rule_of(finding: Table) -> str:
-    """The most specific rule that a finding violates."""
-    rule = re.match(r"([a-z-]+): ", finding["summary"])
-    return str(rule[1] if rule else finding["guarantee"])
-
-
 def check_coverage() -> None:
     """Requires a variant for each guarantee and rule of the manual that breaks just that one."""
     page = (ROOT / "docs/reference/test.md").read_text().partition("## Bugs and limits")[0]
@@ -87,7 +81,7 @@ def check_coverage() -> None:
 def score(name: str, report: Table) -> bool:
     """Prints a variant's row, and returns whether its result is right."""
     expected = VARIANTS[name].get("expect")
-    found = [rule_of(finding) for finding in report["findings"]]
+    found = [finding["rule"] for finding in report["findings"]]
     broken = {*found, *(finding["guarantee"] for finding in report["findings"])}
     is_right = bool(broken & {*expected}) if expected else not found
     runs = report["suite"]["done"] + report["boundaries"]["done"] + report["search_runs"]

@@ -3,13 +3,13 @@
 mod lease;
 
 use lease::*;
-use locklab_protocols::contract::{Event, Guarantee, LockEvent};
-use locklab_protocols::spec::Verdict;
+use locklab_contract::contract::{Event, Guarantee, LockEvent};
+use locklab_core::spec::Verdict;
 use locklab_scenarios::any_lock::AnyLock;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::search::first_finding;
-use locklab_scenarios::shrink::{self, ChanceSource};
+use locklab_scenarios::shrink::{self, RngSource};
 use locklab_scenarios::single_run::run;
 use locklab_sim::outcome::TraceEvent;
 use locklab_sim::{Recording, RunOutcome};
@@ -97,7 +97,7 @@ fn faults_stop_the_lock_while_they_last() {
         "cancel = { target = 'clients', call = 'acquire', percent = 100, for = '3s' }",
     ] {
         let outcome = outcome::<CORRECT>(&with_fault(fault));
-        assert!(outcome.bites[0].count > 0, "{fault}");
+        assert!(outcome.hits[0].count > 0, "{fault}");
         assert_eq!(grants(&outcome, 2_100..5_000), 0, "{fault}");
         assert!(grants(&outcome, 5_000..15_000) > 3, "{fault}");
     }
@@ -161,15 +161,15 @@ fn what_madsim_cannot_do_is_rejected() {
         assert!(verdicts.values().all(|verdict| matches!(verdict, Verdict::Unknown { .. })));
     }
     let to_storage = with_fault("duplicate = { to = 'storage', percent = 50 }");
-    assert!(outcome::<CORRECT>(&to_storage).bites[0].count > 0);
+    assert!(outcome::<CORRECT>(&to_storage).hits[0].count > 0);
 }
 
 #[test]
 fn only_async_locks_accept_cancellation() {
     let cancel = with_fault("cancel = { target = 'clients' }");
-    let builtin = Registry::shelf().build("ttl", &cancel).unwrap();
+    let builtin = Registry::builtin().build("ttl", &cancel).unwrap();
     assert!(cancel.why_not_for(builtin.as_ref()).unwrap().contains("calls of an async lock"));
-    assert!(Registry::shelf().async_scenarios().is_empty());
+    assert!(Registry::builtin().async_scenarios().is_empty());
     for scenario in registry::<CORRECT>().async_scenarios() {
         assert_eq!(scenario.why_not_for(lock::<CORRECT>(&scenario).as_ref()), None);
     }
@@ -200,7 +200,7 @@ fn files_survive_a_crash_unless_the_disk_is_wiped() {
 
 #[test]
 fn a_busy_loop_and_the_event_limit_end_the_run() {
-    let limited = Scenario { most_events: 100, ..scenario("") };
+    let limited = Scenario { max_events: 100, ..scenario("") };
     for (outcome, expected) in [
         (outcome::<SPINS>(&scenario("")), "without ever waiting"),
         (outcome::<CORRECT>(&limited), "limit of 100 events"),
@@ -214,9 +214,9 @@ fn a_busy_loop_and_the_event_limit_end_the_run() {
 fn a_seed_determines_the_run() {
     let scenario = with_fault("cancel = { target = 'clients' }");
     let lock = lock::<CORRECT>(&scenario);
-    let (traced, schedule) = lock.write_down(&scenario, 7, Recording::Everything);
+    let (traced, schedule) = lock.record_schedule(&scenario, 7, Recording::Everything);
     assert_eq!(lock.run(&scenario, 7, Recording::Nothing).hash, traced.hash);
-    assert_eq!(lock.play(&scenario, &schedule, Recording::Nothing).hash, traced.hash);
+    assert_eq!(lock.replay(&scenario, &schedule, Recording::Nothing).hash, traced.hash);
     assert_ne!(lock.run(&scenario, 8, Recording::Nothing).hash, traced.hash);
 }
 
@@ -231,7 +231,7 @@ fn a_search_finds_and_shrinks_a_cancellation_bug() {
     let locks = registry::<NOT_CANCEL_SAFE>();
     let found = first_finding(&locks, 1, 200, &mut || true).unwrap();
     assert!(found.reason.contains("a call is in progress"), "{}", found.reason);
-    let (entry, source) = (&locks.entries()[0], ChanceSource::Seed(found.seed));
+    let (entry, source) = (&locks.entries()[0], RngSource::Seed(found.seed));
     let mut go_on = |_| ControlFlow::Continue(());
     let small = shrink::shrink(entry, &found.scenario, &source, found.guarantee, 30, &mut go_on);
     let small = small.unwrap();

@@ -1,12 +1,12 @@
 //! A check that could not decide goes on for longer if it is allowed to.
 
-use locklab_protocols::contract::{Guarantee, Promise, Semantics};
-use locklab_protocols::spec::Verdict;
+use locklab_contract::contract::{Guarantee, Promise, Semantics};
+use locklab_core::spec::Verdict;
 use locklab_scenarios::any_lock::AnyLock;
 use locklab_scenarios::catalogue;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::sim::{Recording, RunOutcome, Schedule};
+use locklab_sim::{Recording, RunOutcome, Schedule};
 
 /// A lock of whose runs the check says that it took too many steps.
 #[derive(Debug)]
@@ -39,29 +39,34 @@ impl AnyLock for Undecided {
         undecided(self.0.run(scenario, seed, record))
     }
 
-    fn write_down(
+    fn record_schedule(
         &self,
         to: &Scenario,
         seed: u64,
         record: Recording<'_>,
     ) -> (RunOutcome, Schedule) {
-        let (outcome, schedule) = self.0.write_down(to, seed, record);
+        let (outcome, schedule) = self.0.record_schedule(to, seed, record);
         (undecided(outcome), schedule)
     }
 
-    fn play(&self, scenario: &Scenario, schedule: &Schedule, record: Recording<'_>) -> RunOutcome {
-        undecided(self.0.play(scenario, schedule, record))
+    fn replay(
+        &self,
+        scenario: &Scenario,
+        schedule: &Schedule,
+        record: Recording<'_>,
+    ) -> RunOutcome {
+        undecided(self.0.replay(scenario, schedule, record))
     }
 }
 
 #[test]
 fn what_could_not_be_decided_is_decided_with_more_steps() {
     let scenario = catalogue::find("gc-pause-past-lease").expect("it is in the catalogue");
-    let shelf = Registry::shelf();
-    let known = shelf.build("ttl", &scenario).expect("it is on the shelf");
-    let description = shelf.entry("ttl").expect("it is on the shelf").description().clone();
+    let builtin = Registry::builtin();
+    let known = builtin.build("ttl", &scenario).expect("it is built in");
+    let description = builtin.entry("ttl").expect("it is built in").description().clone();
     let vague = Registry::empty().with_setup(description, |scenario| {
-        Undecided(Registry::shelf().build("ttl", scenario).expect("it is on the shelf"))
+        Undecided(Registry::builtin().build("ttl", scenario).expect("it is built in"))
     });
     let lock = |registry: Registry| registry.build("ttl", &scenario).expect("it is there");
     let (usual, patient) = (lock(vague.clone().with_budget(1)), lock(vague.with_budget(10)));
@@ -76,8 +81,8 @@ fn what_could_not_be_decided_is_decided_with_more_steps() {
 
 #[test]
 fn more_steps_for_its_check_do_not_make_a_run_hold_that_was_given_up() {
-    let scenario = Scenario { most_events: 2_000, ..Scenario::default() };
-    let lock = Registry::shelf().with_budget(10).build("ttl", &scenario).expect("it is known");
+    let scenario = Scenario { max_events: 2_000, ..Scenario::default() };
+    let lock = Registry::builtin().with_budget(10).build("ttl", &scenario).expect("it is known");
     let verdicts = lock.run(&scenario, 1, Recording::Nothing).verdicts;
     assert!(verdicts.values().all(|one| matches!(one, Verdict::Unknown { .. })), "{verdicts:?}");
 }

@@ -1,7 +1,7 @@
 //! The default promises of a lock class, checked against the catalogue.
 
-use locklab_protocols::contract::{Assumption, Guarantee};
-use locklab_scenarios::declaration::Declaration;
+use locklab_contract::contract::{Assumption, Guarantee};
+use locklab_driver::declaration::Declaration;
 use locklab_scenarios::{catalogue, promise};
 use std::time::Duration;
 

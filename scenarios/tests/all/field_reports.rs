@@ -1,11 +1,12 @@
 //! Public incident reports, written as scenarios: each must give the result seen in the field.
 
-use locklab_protocols::contract::Guarantee::{self, MutualExclusion, NoLostUpdate, Progress};
-use locklab_protocols::spec::{Goal, Verdict};
+use locklab_contract::contract::Guarantee::{self, MutualExclusion, NoLostUpdate, Progress};
+use locklab_contract::goal::Goal;
+use locklab_core::spec::Verdict;
 use locklab_scenarios::judge::{Expectations, Totals, judge};
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::{KnownLocks, Scenario};
-use locklab_scenarios::sim::{Recording, RunOutcome};
+use locklab_sim::{Recording, RunOutcome};
 use std::time::Duration;
 
 macro_rules! report {
@@ -16,13 +17,13 @@ macro_rules! report {
 
 /// Reads a scenario whose settings are meant for one lock.
 fn scenario(text: &str, lock: &str) -> Scenario {
-    Scenario::from_toml_for("report.toml", text, &KnownLocks::shelf().for_these(&[lock]))
+    Scenario::from_toml_for("report.toml", text, &KnownLocks::builtin().for_these(&[lock]))
         .expect("a valid scenario")
 }
 
 /// Runs a few seeds, and checks that the result agrees with the lock's promises.
 fn runs(scenario: &Scenario, lock: &str) -> Vec<RunOutcome> {
-    let lock = Registry::shelf().build(lock, scenario).expect("a built-in lock");
+    let lock = Registry::builtin().build(lock, scenario).expect("a built-in lock");
     assert_eq!(scenario.why_not_for(lock.as_ref()), None);
     let runs: Vec<_> = (1..=3).map(|seed| lock.run(scenario, seed, Recording::Nothing)).collect();
     let totals = runs.iter().cloned().map(Totals::of).fold(Totals::default(), Totals::merge);
@@ -139,7 +140,7 @@ fn after_a_permanent_partition_the_majority_must_make_progress() {
         "ttl",
     );
     for run in runs(&scenario, "ttl") {
-        assert_eq!(run.bites[0].ended, None);
+        assert_eq!(run.hits[0].ended, None);
         assert_eq!(run.verdicts[&Progress], Verdict::Held);
     }
     for run in runs(&scenario, "ticket") {

@@ -1,6 +1,6 @@
 //! Finite work ends starvation, but not a deadlock.
 
-use locklab_protocols::contract::Guarantee::Progress;
+use locklab_contract::contract::Guarantee::Progress;
 use locklab_scenarios::promise::{finite_work, promised};
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::{KnownLocks, Scenario};
@@ -25,10 +25,10 @@ fn required_and_violated(setting: &str) -> (bool, bool) {
         hold = {{ least = "1ms", most = "100ms" }}
         "#
     );
-    let known = KnownLocks::shelf().for_these(&["dlm"]);
+    let known = KnownLocks::builtin().for_these(&["dlm"]);
     let scenario = Scenario::from_toml_for("finite.toml", &text, &known);
     let scenario = scenario.unwrap_or_else(|error| panic!("{error}"));
-    let lock = Registry::shelf().entry("dlm").expect("a built-in lock").build(&scenario);
+    let lock = Registry::builtin().entry("dlm").expect("a built-in lock").build(&scenario);
     assert!(!promised(lock.as_ref(), &scenario).contains(&Progress));
     let hangs =
         |seed| lock.run(&scenario, seed, Recording::Nothing).verdicts[&Progress].is_broken();

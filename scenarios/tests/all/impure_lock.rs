@@ -1,7 +1,7 @@
 //! With `--cfg madsim`, a state machine that reads the system clock or system randomness by accident
 //! still replays exactly.
 
-use locklab_protocols::prelude::*;
+use locklab_contract::prelude::*;
 use locklab_scenarios::any_lock::AnyLock;
 use locklab_scenarios::scenario::Scenario;
 use locklab_sim::Recording;
@@ -24,7 +24,7 @@ impl Impure {
             Self::MonotonicClock => format!("{:?}", Instant::now()),
             Self::Entropy => return RandomState::new().hash_one(0),
         };
-        locklab_protocols::stable_hash::StableHasher::hash_of(&state)
+        locklab_contract::stable_hash::StableHasher::hash_of(&state)
     }
 }
 
@@ -74,10 +74,10 @@ fn it_replays_from_its_seed_and_from_its_schedule() {
     let scenario = Scenario::new("calm");
     for lock in [Impure::WallClock, Impure::MonotonicClock, Impure::Entropy] {
         assert!((0..100).any(|_| lock.token() != lock.token()), "{lock:?} varies outside a run");
-        let (first, schedule) = lock.write_down(&scenario, 7, Recording::Nothing);
+        let (first, schedule) = lock.record_schedule(&scenario, 7, Recording::Nothing);
         assert_eq!(lock.run(&scenario, 7, Recording::Nothing).hash, first.hash, "{lock:?}");
         assert_eq!(
-            lock.play(&scenario, &schedule, Recording::Nothing).hash,
+            lock.replay(&scenario, &schedule, Recording::Nothing).hash,
             first.hash,
             "{lock:?}"
         );

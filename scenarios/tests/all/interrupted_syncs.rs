@@ -1,15 +1,15 @@
 //! A server crashes between a write and its sync, restarts with that write, and may lose power later.
 
-use locklab_protocols::contract::Guarantee;
-use locklab_protocols::spec::Verdict;
+use locklab_contract::contract::Guarantee;
+use locklab_core::spec::Verdict;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::sim::Recording;
+use locklab_sim::Recording;
 
 fn assert_holds(lock: &str, guarantee: Guarantee, text: &str) {
     let text = format!("name = \"interrupted\"\n{text}");
     let scenario = Scenario::from_toml("interrupted.toml", &text).expect("a valid scenario");
-    let lock = Registry::shelf().build(lock, &scenario).expect("a built-in lock");
+    let lock = Registry::builtin().build(lock, &scenario).expect("a built-in lock");
     assert_eq!(lock.run(&scenario, 1, Recording::Nothing).verdicts[&guarantee], Verdict::Held);
 }
 

@@ -63,9 +63,9 @@ fn what_is_said_of_fewer_locks_goes_before() {
     let text = "name = \"some\"\n[lock]\nlease = \"1s\"\n[lock.ttl-family]\nlease = \"2s\"\n\
                 [lock.ttl]\nlease = \"3s\"\n[lock.two-phase]\nwithout_lease = true";
     let scenario = Scenario::from_toml("some.toml", text).expect("it is well formed");
-    let shelf = KnownLocks::shelf();
+    let builtin = KnownLocks::builtin();
     let lease = |lock| {
-        let settings = scenario.lock.of(shelf.get(lock).expect("it is on the shelf"));
+        let settings = scenario.lock.of(builtin.get(lock).expect("it is built in"));
         settings.get("lease").and_then(|lease| Some(lease.as_str()?.to_owned()))
     };
     assert_eq!(lease("raft").as_deref(), Some("1s"));
@@ -86,7 +86,7 @@ fn a_number_of_servers_of_a_lock_goes_before_that_of_all() {
     ] {
         let text = format!("name = \"some\"\nservers = 3\nprotocols = [\"{lock}\"]\n{own}");
         let scenario = Scenario::from_toml("some.toml", &text).expect("it is well formed");
-        let built = Registry::shelf().build(lock, &scenario).expect("it is on the shelf");
+        let built = Registry::builtin().build(lock, &scenario).expect("it is built in");
         assert_eq!(built.servers(), servers, "{own}");
     }
     let twice = "servers = 3\nprotocols = [\"redlock\"]\n[lock]\nservers = 7";
@@ -129,9 +129,9 @@ fn a_setting_that_a_lock_has_no_use_for_is_an_error() {
 
 #[test]
 fn an_unknown_key_is_told_beside_those_of_the_locks_that_are_meant() {
-    let shelf = KnownLocks::shelf();
+    let builtin = KnownLocks::builtin();
     let keys = |lock| {
-        let settings = &shelf.get(lock).expect("it is on the shelf").settings;
+        let settings = &builtin.get(lock).expect("it is built in").settings;
         let mut keys: Vec<&str> = settings.iter().map(|setting| setting.key.as_str()).collect();
         keys.sort_unstable();
         keys.join(", ")
@@ -149,10 +149,10 @@ fn an_unknown_key_is_told_beside_those_of_the_locks_that_are_meant() {
 
 #[test]
 fn a_common_setting_that_a_lock_runs_without_is_known() {
-    let shelf = KnownLocks::shelf();
+    let builtin = KnownLocks::builtin();
     let lacked = |rest: &str, lock| {
         let scenario = Scenario::from_toml("some.toml", &format!("name = \"some\"\n{rest}"));
-        let lock = shelf.get(lock).expect("it is on the shelf");
+        let lock = builtin.get(lock).expect("it is built in");
         Vec::from_iter(scenario.expect("it is well formed").settings_lacked_by(lock)).join(", ")
     };
     assert_eq!(lacked("[lock]\nlease = \"4s\"", "ticket"), "lease");
@@ -171,10 +171,10 @@ fn a_common_setting_that_a_lock_runs_without_is_known() {
 
 #[test]
 fn a_value_is_checked_though_no_lock_at_hand_has_its_key() {
-    let shelf = KnownLocks::shelf().for_these(&["ticket"]);
+    let builtin = KnownLocks::builtin().for_these(&["ticket"]);
     for table in ["lock", "lock.where-possible"] {
         let text = format!("name = \"some\"\n[{table}]\nlease = \"banana\"");
-        let wrong = Scenario::from_toml_for("some.toml", &text, &shelf).expect_err("no duration");
+        let wrong = Scenario::from_toml_for("some.toml", &text, &builtin).expect_err("no duration");
         assert!(wrong.to_string().starts_with("some.toml:3: `lease` `banana` is not"), "{wrong}");
     }
 }
@@ -184,14 +184,14 @@ fn what_is_set_where_possible_reaches_each_lock_that_takes_it() {
     let text = "name = \"some\"\n[lock.where-possible]\npersist = \"never\"\nservers = 2\n\
                 [lock.ttl]\npersist = \"always\"";
     let scenario = Scenario::from_toml("some.toml", text).expect("it is well formed");
-    let shelf = KnownLocks::shelf();
-    let value = |lock, key| scenario.lock.of(shelf.get(lock).expect("known")).get(key).cloned();
+    let builtin = KnownLocks::builtin();
+    let value = |lock, key| scenario.lock.of(builtin.get(lock).expect("known")).get(key).cloned();
     assert_eq!(value("redlock", "persist"), Some("never".into()));
     assert_eq!(value("ttl", "persist"), Some("always".into()));
     assert_eq!(value("raft", "persist"), None, "it has no such setting");
     assert_eq!(value("sharded", "servers"), Some(2.into()));
     assert_eq!(value("raft", "servers"), None, "it takes no such number");
-    assert_eq!(scenario.clone().checked(&shelf).expect("it can be read back"), scenario);
+    assert_eq!(scenario.clone().checked(&builtin).expect("it can be read back"), scenario);
     let typo = complaint_on_the_shelf("[lock.where-possible]\npersistt = \"never\"");
     assert_eq!(typo, "some.toml:3: unknown key `persistt`; did you mean `persist`?");
 }

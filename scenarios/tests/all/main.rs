@@ -4,8 +4,8 @@
 #[cfg(all(unix, madsim))]
 mod async_locks;
 mod budget;
+mod builtin;
 #[cfg(unix)]
-mod compared;
 mod declarations;
 mod field_reports;
 mod finite_work;
@@ -19,6 +19,5 @@ mod refinement;
 mod scenario_bounds;
 mod scenario_files;
 mod service_settings;
-mod shelf;
 mod single_nodes;
 mod story;

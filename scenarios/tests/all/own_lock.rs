@@ -2,12 +2,12 @@
 //! the smallest lock of the contract's page, whose dead owner keeps it for ever and whose server
 //! begins to count its tokens anew after a crash.
 
-use locklab_protocols::prelude::*;
+use locklab_comparison::suite::{Comparison, compare};
+use locklab_contract::prelude::*;
 use locklab_scenarios::catalogue;
 use locklab_scenarios::judge::{Cell, Judgement};
 use locklab_scenarios::promise::promised;
 use locklab_scenarios::registry::Registry;
-use locklab_scenarios::suite::{Comparison, compare};
 use std::sync::atomic::AtomicBool;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -158,6 +158,6 @@ fn it_promises_what_its_semantics_imply_although_it_declares_nothing() {
 
 #[test]
 fn it_stands_beside_the_locks_on_the_shelf() {
-    let registry = Registry::shelf().with(Toy);
+    let registry = Registry::builtin().with(Toy);
     assert_eq!(registry.names().last(), Some(&"toy"));
 }

@@ -1,21 +1,21 @@
 //! A lock does not promise progress with settings and faults that are known to stall it, and still
 //! promises it without them.
 
+use locklab_contract::prelude::*;
+use locklab_core::spec::Verdict;
 use locklab_protocols::locks::database_session::{
     DatabaseClient, DatabaseDisk, DatabaseLock, DatabaseLockKind, DatabaseMessage, DatabaseServer,
     Standby,
 };
-use locklab_protocols::prelude::*;
-use locklab_protocols::spec::Verdict;
 use locklab_scenarios::judge::Expectations;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::sim::Recording;
+use locklab_sim::Recording;
 
 fn is_promised(lock: &str, tables: &str) -> bool {
     let text = format!("name = 'some'\n[lock.{lock}]\n{tables}");
     let scenario = Scenario::from_toml("some.toml", &text).expect("it is valid");
-    let lock = Registry::shelf().build(lock, &scenario).expect("a built-in lock");
+    let lock = Registry::builtin().build(lock, &scenario).expect("a built-in lock");
     let expected = Expectations::of(lock.as_ref(), &scenario).guarantees;
     expected.get(&Guarantee::Progress).is_some_and(|expectation| expectation.promised)
 }

@@ -1,7 +1,7 @@
 //! The servers of the reference locks follow their specifications in the built-in scenarios.
 
-use locklab_protocols::contract::{Guarantee, Protocol};
-use locklab_protocols::spec::Verdict;
+use locklab_contract::contract::{Guarantee, Protocol};
+use locklab_core::spec::Verdict;
 use locklab_scenarios::any_lock::AnyLock;
 use locklab_scenarios::catalogue;
 use locklab_scenarios::registry::Registry;
@@ -30,7 +30,7 @@ fn check(registry: &Registry, name: &str, scenario: &Scenario) -> bool {
 
 #[test]
 fn the_ttl_server_follows_its_specification() {
-    let (registry, scenarios) = (Registry::shelf(), catalogue::all());
+    let (registry, scenarios) = (Registry::builtin(), catalogue::all());
     for name in ["ttl", "ttl-watchdog"] {
         let checked = scenarios.par_iter().filter(|it| check(&registry, name, it)).count();
         assert!(checked > 50, "{name} was checked in only {checked} scenarios");
@@ -39,7 +39,7 @@ fn the_ttl_server_follows_its_specification() {
 
 #[test]
 fn the_replicated_locks_follow_their_specifications_in_a_share_of_the_scenarios() {
-    let registry = Registry::shelf();
+    let registry = Registry::builtin();
     let mut scenarios = catalogue::all();
     scenarios.retain(|it| it.clients <= 5);
     for name in ["two-phase", "raft"] {
@@ -56,13 +56,16 @@ fn the_replicated_locks_follow_their_specifications_in_a_share_of_the_scenarios(
 
 #[test]
 fn a_share_of_the_drawn_scenarios_checks_steps_also_in_a_replay() {
-    let registry = Registry::shelf();
+    let registry = Registry::builtin();
     let entry = registry.entry("ttl").unwrap();
     let checks = |name: String| {
         let scenario = Scenario::new(&name);
         let lock = entry.build(&scenario);
-        let (outcome, schedule) = lock.write_down(&scenario, 1, Recording::Nothing);
-        assert_eq!(lock.play(&scenario, &schedule, Recording::Nothing).verdicts, outcome.verdicts);
+        let (outcome, schedule) = lock.record_schedule(&scenario, 1, Recording::Nothing);
+        assert_eq!(
+            lock.replay(&scenario, &schedule, Recording::Nothing).verdicts,
+            outcome.verdicts
+        );
         let is_checked = outcome.verdicts[&Guarantee::Agreement] == Verdict::Held;
         let is_promised = lock.promises().iter().any(|it| it.guarantee == Guarantee::Agreement);
         assert_eq!(is_promised, is_checked);

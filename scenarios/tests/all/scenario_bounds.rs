@@ -1,9 +1,9 @@
 //! The bounds of the numbers and durations in a scenario file: each has some, and they are kept.
 
 use super::scenario_files::{WHOLE, complaint};
+use locklab_contract::text::parse_duration;
 use locklab_scenarios::catalogue;
 use locklab_scenarios::scenario::{DURATIONS, DurationBounds, Scenario, numbers};
-use locklab_sim::text::parse_duration;
 use std::collections::BTreeSet;
 
 /// A file in which the number with this path has this value.
@@ -36,23 +36,23 @@ fn with_number(path: &str, number: &str) -> String {
 #[test]
 fn numbers_beyond_their_bounds_are_refused() {
     for bounds in numbers() {
-        let (path, key, least, most) = (bounds.path, bounds.key(), bounds.least, bounds.most);
-        let more = (most + 1).to_string();
+        let (path, key, min, max) = (bounds.path, bounds.key(), bounds.min, bounds.max);
+        let more = (max + 1).to_string();
         for beyond in [&more, "9223372036854775807", "-1", "99999999999999999999999"] {
             let text = with_number(path, beyond);
             let before = text.split(&format!("{key} = {beyond}")).next().unwrap_or_default();
             let line = 2 + before.matches('\n').count();
-            let allowed = match (key.ends_with("percent"), least) {
+            let allowed = match (key.ends_with("percent"), min) {
                 (true, 0) => "a percentage from 0 to".to_owned(),
                 (true, _) => "a percentage above 0 and at most".to_owned(),
-                (false, _) => format!("an integer from {least} to"),
+                (false, _) => format!("an integer from {min} to"),
             };
             let expected =
-                format!("some.toml:{line}: `{key}` is {beyond}, but must be {allowed} {most}");
+                format!("some.toml:{line}: `{key}` is {beyond}, but must be {allowed} {max}");
             assert_eq!(complaint(&text), expected);
         }
-        if least > 0 {
-            let text = with_number(path, &(least - 1).to_string());
+        if min > 0 {
+            let text = with_number(path, &(min - 1).to_string());
             assert!(complaint(&text).contains(&format!("`{key}` is 0")), "{path}");
         }
     }
@@ -88,13 +88,11 @@ fn as_of_all(found: BTreeSet<String>) -> BTreeSet<String> {
 fn every_number_of_the_format_has_bounds() {
     let mut found = BTreeSet::new();
     let written = catalogue::all().iter().map(Scenario::to_toml).collect::<Vec<String>>();
-    let cancel = include_str!("../../core/catalogue-async/cancelled-releases.toml");
+    let cancel = include_str!("../../catalogue-async/cancelled-releases.toml");
     for text in written.iter().map(String::as_str).chain([WHOLE, cancel]) {
         whole_numbers("", &toml::from_str(text).expect("TOML"), &mut found);
     }
-    // The limits of a run are documented as `max_*`, but written back in their original spelling.
-    let found: BTreeSet<String> =
-        as_of_all(found).iter().map(|path| path.replace("most_", "max_")).collect();
+    let found = as_of_all(found);
     let has = |path: &str, found: &str| found == path || found.ends_with(&format!(".{path}"));
     let unbounded: Vec<&String> = found
         .iter()
@@ -110,7 +108,7 @@ fn every_number_of_the_format_has_bounds() {
 /// one, and so do the ends of a span.
 fn durations(path: &str, value: &toml::Value, found: &mut BTreeSet<String>) {
     const WITHIN: [&str; 7] =
-        ["least", "most", "uniform", "exponential", "log-normal", "mean", "median"];
+        ["min", "max", "uniform", "exponential", "log-normal", "mean", "median"];
     match value {
         toml::Value::String(text) if parse_duration(text).is_ok() => {
             found.insert(path.to_owned());
@@ -155,7 +153,7 @@ fn every_duration_of_the_format_has_bounds() {
 /// The bounds that are shown are those that are kept.
 #[test]
 fn durations_beyond_their_bounds_are_refused() {
-    for DurationBounds { path, least, most, .. } in DURATIONS {
+    for DurationBounds { path, min, max, .. } in DURATIONS {
         let (table, key) = path.rsplit_once('.').unwrap_or(("", path));
         if table.starts_with("fault") || path == "fault.when" {
             continue;
@@ -166,10 +164,10 @@ fn durations_beyond_their_bounds_are_refused() {
         };
         let line = if table.is_empty() { 2 } else { 3 };
         let expected = format!(
-            "some.toml:{line}: the duration `36501days` exceeds the maximum of {most} (100 years)"
+            "some.toml:{line}: the duration `36501days` exceeds the maximum of {max} (100 years)"
         );
         assert_eq!(complaint(&with("36501days")), expected);
-        if least != "0s" {
+        if min != "0s" {
             assert!(complaint(&with("0s")).starts_with("some.toml:"), "{path}");
         }
     }
@@ -182,7 +180,7 @@ fn fractional_percentages_are_bounded_and_survive_a_round_trip() {
         let written = Scenario::from_toml("some.toml", &text).expect(bounds.path).to_toml();
         assert!(written.contains(&format!("{} = 0.25", bounds.key())), "{written}");
         assert_eq!(Scenario::from_toml("some.toml", &written).expect("valid").to_toml(), written);
-        let beyond = format!("{}.5", bounds.most);
+        let beyond = format!("{}.5", bounds.max);
         assert!(complaint(&with_number(bounds.path, &beyond)).contains(&format!("is {beyond},")));
     }
 }

@@ -7,7 +7,7 @@ use locklab_sim::Recording;
 use locklab_sim::measures::Durations;
 
 fn waits(lock: &str, scenario: &Scenario) -> Durations {
-    let lock = Registry::shelf().entry(lock).expect("it is on the shelf").build(scenario);
+    let lock = Registry::builtin().entry(lock).expect("it is built in").build(scenario);
     lock.run(scenario, 1, Recording::Nothing).measures.acquire_latencies
 }
 

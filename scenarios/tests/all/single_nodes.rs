@@ -1,14 +1,14 @@
 //! Clients that work otherwise than the others, and nodes whose locks are set up otherwise.
 
 use super::scenario_files::{complaint, known, read};
-use locklab_protocols::contract::{Assumption, Guarantee, Promise};
-use locklab_protocols::id::ClientId;
+use locklab_contract::contract::{Assumption, Guarantee, Promise};
+use locklab_contract::id::ClientId;
 use locklab_scenarios::promise;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::{
     ClientSettings, KnownLocks, LockSettings, Scenario, ServerSettings,
 };
-use locklab_scenarios::sim::Recording;
+use locklab_sim::Recording;
 use std::time::Duration;
 
 const SLOW: Duration = Duration::from_secs(20);
@@ -69,7 +69,7 @@ fn what_is_wrong_with_one_node_is_said_with_its_place() {
         assert!(complaint.starts_with(expected), "{complaint}");
     }
     let scenario = read("name = \"some\"\n[server.9.lock]\nlease = \"1s\"").expect("a lock may");
-    let ttl = Registry::shelf().build("ttl", &scenario).expect("it is known");
+    let ttl = Registry::builtin().build("ttl", &scenario).expect("it is known");
     let why = scenario.why_not_for(ttl.as_ref()).expect("it has one server");
     assert!(why.contains("a server that the lock does not have"), "{why}");
 }
@@ -82,7 +82,7 @@ fn one_client_works_as_it_is_told_and_the_others_as_all() {
     assert_eq!(workload.own[&ClientId(2)].hold, SLOW.into());
     assert_eq!(workload.hold, Scenario::default().workload.hold);
     let grants = |scenario: &Scenario| {
-        let ttl = Registry::shelf().build("ttl", scenario).expect("it is known");
+        let ttl = Registry::builtin().build("ttl", scenario).expect("it is known");
         ttl.run(scenario, 1, Recording::Nothing).measures.acquire_latencies.count()
     };
     let (slow, even) = (grants(&scenario), grants(&Scenario::new("even").clients(2)));
@@ -100,10 +100,10 @@ fn a_promise_looks_at_the_slowest_client() {
 
 #[test]
 fn a_lock_whose_nodes_are_set_up_apart_runs_and_promises_nothing() {
-    let shelf = Registry::shelf();
+    let builtin = Registry::builtin();
     let build = |text: &str| {
         let scenario = read(&format!("name = \"some\"\n{text}")).expect("it is well written");
-        (shelf.build("ttl", &scenario).expect("it is known"), scenario)
+        (builtin.build("ttl", &scenario).expect("it is known"), scenario)
     };
     let (alike, all) = build("[lock]\nlease = \"3s\"");
     let (apart, one) = build("[lock]\nlease = \"3s\"\n[client.1.lock]\nlease = \"30s\"");
@@ -124,9 +124,9 @@ fn a_setting_that_its_node_does_not_read_is_a_warning_with_line_and_fix() {
     let warnings = |name: &str, tables: &str| {
         let text = format!("name = 'some'\n[lock]\nlease = '5s'\n{tables}");
         std::fs::write(&file, &text).expect("it is writable");
-        let locks = Registry::shelf();
+        let locks = Registry::builtin();
         let lock = locks.entry(name).expect("a known lock").description();
-        let known = KnownLocks::shelf().for_these(&[lock.name]);
+        let known = KnownLocks::builtin().for_these(&[lock.name]);
         let scenario = Scenario::from_toml_for("some.toml", &text, &known).expect("it is valid");
         let effective = scenario.clone().effective_for(lock);
         assert_eq!(effective.setting_warnings(&file, &[lock]), [""; 0]);

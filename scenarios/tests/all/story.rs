@@ -1,17 +1,17 @@
 //! Stories told from traces that were written by hand.
 
-use locklab_protocols::contract::{
+use locklab_contract::contract::{
     Completion, Event, Guarantee, HostEvent, LeaseEvent, LockEvent, Observation, StorageEvent,
     WorkEvent,
 };
-use locklab_protocols::id::{
+use locklab_contract::id::{
     ClientId, Incarnation, LockId, NodeId, Owner, ServerId, Token, Version,
 };
-use locklab_protocols::spec::Verdict;
-use locklab_protocols::time::Time;
+use locklab_contract::time::Time;
+use locklab_core::spec::Verdict;
 use locklab_scenarios::story::{StoryDetail, tell};
 use locklab_sim::measures::Measures;
-use locklab_sim::outcome::{Bites, Coverage, Fate, RunOutcome, TraceEntry, TraceEvent};
+use locklab_sim::outcome::{Coverage, Fate, Hits, RunOutcome, TraceEntry, TraceEvent};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -105,7 +105,7 @@ impl Run {
 
     fn fault(&mut self, millis: u64, nodes: Vec<NodeId>, what: &str) {
         let what = what.to_owned();
-        self.happens(millis, TraceEvent::FaultBegins { fault: 0, nodes, what });
+        self.happens(millis, TraceEvent::FaultBegins { fault: 0, nodes, what, is_panic: false });
     }
 
     fn outcome(self, kind: &'static str, broken: &[(Guarantee, u64, &str)]) -> RunOutcome {
@@ -120,7 +120,7 @@ impl Run {
             verdicts: verdicts.collect::<BTreeMap<Guarantee, Verdict>>(),
             goals: BTreeSet::new(),
             measures: Measures::default(),
-            bites: vec![Bites { kind, count: 3, ..Bites::default() }],
+            hits: vec![Hits { kind, count: 3, ..Hits::default() }],
             coverage: Coverage::default(),
             trace: self.trace,
         }
@@ -448,7 +448,7 @@ fn messages_that_are_not_told_one_by_one_are_counted() {
 fn holders_of_a_semaphore_overlap_only_beyond_its_permits() {
     let scenario = locklab_scenarios::catalogue::find("slow-clock-takes-a-permit").unwrap();
     let lock =
-        locklab_scenarios::registry::Registry::shelf().build("semaphore", &scenario).unwrap();
+        locklab_scenarios::registry::Registry::builtin().build("semaphore", &scenario).unwrap();
     let outcome = lock.run(&scenario, 1, locklab_sim::Recording::Everything);
     assert!(!saying(&outcome, ", shared with c").is_empty());
     assert!(!saying(&outcome, "still believe they hold the lock").is_empty());

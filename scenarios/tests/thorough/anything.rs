@@ -4,13 +4,13 @@
 //! `ANYTHING_RUNS=2000 cargo thorough anything` makes so many runs of each
 //! lock, and `ANYTHING_FIRST` says with which number they begin.
 
+use locklab_core::spec::Verdict;
 use locklab_protocols::profiles::{DEPLOYED_ON, TIMEOUTS};
-use locklab_protocols::spec::Verdict;
 use locklab_scenarios::promise::promised;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::search::draw_anything;
-use locklab_scenarios::sim::Recording;
+use locklab_sim::Recording;
 use rayon::prelude::*;
 use std::collections::BTreeSet;
 
@@ -32,7 +32,7 @@ fn broken(entry: &RegisteredLock, number: u64) -> Vec<String> {
     }
     let verdicts = lock.run(&scenario, number, Recording::Nothing).verdicts;
     let broke = promised.iter().filter_map(|guarantee| match verdicts.get(guarantee) {
-        Some(Verdict::Broken { at, reason }) => {
+        Some(Verdict::Broken { at, reason, .. }) => {
             Some(format!("{} {number}: {guarantee} broke at {at}: {reason}", entry.name()))
         }
         _ => None,
@@ -46,9 +46,9 @@ fn whatever_is_drawn_no_promise_breaks() {
         asked("ANYTHING_FIRST").unwrap_or(1),
         asked("ANYTHING_RUNS").unwrap_or(crate::share_of(RUNS)),
     );
-    let shelf = Registry::shelf();
+    let builtin = Registry::builtin();
     let all =
-        shelf.entries().iter().flat_map(|entry| (first..first + runs).map(move |n| (entry, n)));
+        builtin.entries().iter().flat_map(|entry| (first..first + runs).map(move |n| (entry, n)));
     let all: Vec<_> = all.collect();
     let broken: Vec<String> =
         all.into_par_iter().flat_map_iter(|(entry, number)| broken(entry, number)).collect();
@@ -61,8 +61,8 @@ type Shown = fn(&Scenario) -> String;
 /// Each key of the format has some other value than the usual one in some plan.
 #[test]
 fn everything_is_drawn() {
-    let shelf = Registry::shelf();
-    for entry in shelf.entries() {
+    let builtin = Registry::builtin();
+    for entry in builtin.entries() {
         let plans: Vec<Scenario> = (0..120).map(|number| draw_anything(entry, number)).collect();
         let different = |of: Shown| plans.iter().map(of).collect::<BTreeSet<String>>().len() > 2;
         let keys: [(&str, Shown); 16] = [

@@ -7,7 +7,7 @@ use locklab_scenarios::search::draw;
 fn rejection(lock: &str, fault: &str) -> Option<String> {
     let text = format!("name = 'one-fault'\n[[fault]]\nwhen = '1s'\n{fault}");
     let scenario = Scenario::from_toml("one-fault.toml", &text).expect("a valid scenario");
-    let lock = Registry::shelf().build(lock, &scenario).expect("a built-in lock");
+    let lock = Registry::builtin().build(lock, &scenario).expect("a built-in lock");
     scenario.why_not_for(lock.as_ref())
 }
 
@@ -44,7 +44,7 @@ fn a_fault_that_a_lock_may_be_immune_to_is_not_rejected() {
 
 #[test]
 fn a_search_generates_only_faults_that_apply() {
-    for entry in Registry::shelf().entries() {
+    for entry in Registry::builtin().entries() {
         for number in 1..=60 {
             let scenario = draw(entry, number);
             let why = scenario.why_not_for(entry.build(&scenario).as_ref());

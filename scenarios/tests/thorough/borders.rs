@@ -1,10 +1,10 @@
 //! The borders at which promises of progress end, and that they do end there, as the folders of the
 //! locks have it (`borders.toml`).
 
-use locklab_protocols::contract::Guarantee;
+use locklab_contract::contract::Guarantee;
+use locklab_contract::text::parse_duration;
+use locklab_core::spec::Verdict;
 use locklab_protocols::locks::{self, FAMILIES};
-use locklab_protocols::spec::Verdict;
-use locklab_protocols::text::parse_duration;
 use locklab_scenarios::promise::inside;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::{KnownLocks, Scenario};
@@ -62,11 +62,11 @@ impl Border {
         let within = table["progress_within"].as_str().and_then(|text| parse_duration(text).ok());
         let settle = (within.expect("a duration") + LONGER).as_secs();
         table.insert("settle".to_owned(), format!("{settle}s").into());
-        let known = KnownLocks::shelf().for_these(&[lock]);
+        let known = KnownLocks::builtin().for_these(&[lock]);
         let scenario = Scenario::from_toml_for("border.toml", &table.to_string(), &known);
         let scenario = scenario.unwrap_or_else(|error| panic!("{error}"));
-        let shelf = Registry::shelf();
-        let built = shelf.entry(lock).expect("it is on the shelf").build(&scenario);
+        let builtin = Registry::builtin();
+        let built = builtin.entry(lock).expect("it is built in").build(&scenario);
         let promises = built.promises();
         let mut of_it = promises.iter().filter(|one| one.guarantee == Guarantee::Progress);
         let promised = of_it.any(|promise| inside(promise, &scenario).is_ok());

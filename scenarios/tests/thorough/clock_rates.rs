@@ -3,12 +3,12 @@
 //! 8 of the lease's 10 seconds, so servers that count up to 10/8 times too fast let it, if
 //! they are a majority, or if its votes are of the fast ones.
 
-use locklab_protocols::application::Workload;
-use locklab_protocols::contract::Guarantee;
+use locklab_comparison::suite::compare;
+use locklab_contract::application::Workload;
+use locklab_contract::contract::Guarantee;
 use locklab_scenarios::judge::Judgement;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::{Scenario, at};
-use locklab_scenarios::suite::compare;
 use locklab_sim::fault::{ClockRate, FaultDuration, FaultSpec, Target};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -32,7 +32,7 @@ fn sweep(target: Target, percent: u32) -> Scenario {
 fn breaks_at(protocol: &str, target: Target) -> Option<u32> {
     let rates: Vec<u32> = (100..=200).step_by(5).collect();
     let scenarios: Vec<Scenario> = rates.iter().map(|rate| sweep(target, *rate)).collect();
-    let registry = Registry::shelf().only(&[protocol]).expect("it is on the shelf");
+    let registry = Registry::builtin().only(&[protocol]).expect("it is built in");
     let found = compare(&registry, &scenarios, 0..30, &|_| {}, &AtomicBool::new(false));
     let breaks = |scenario: &Scenario| {
         let mut cells = found.cells.iter().filter(|cell| cell.scenario == scenario.name);

@@ -1,9 +1,9 @@
 //! Scenarios in which correct locks were once found guilty: nothing may be wrong in them with any lock.
 
+use locklab_comparison::suite::compare;
 use locklab_scenarios::judge::{Assessment, Cell, Judgement};
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::suite::compare;
 use std::sync::atomic::AtomicBool;
 
 /// The count of a client in its first life is beyond the one that the second one begins with.
@@ -82,7 +82,7 @@ network = { delay = "900ms" }
 fn nothing_is_wrong(name: &str, text: &str) {
     let text = format!("name = \"{name}\"\n{text}");
     let scenario = Scenario::from_toml("some.toml", &text).expect("a scenario");
-    let found = compare(&Registry::shelf(), &[scenario], 1..5, &|_| {}, &AtomicBool::new(false));
+    let found = compare(&Registry::builtin(), &[scenario], 1..5, &|_| {}, &AtomicBool::new(false));
     let is_guilty = |one: &Assessment| matches!(one, Assessment::Regression(_));
     let wrong = found.cells.iter().filter(|cell| is_guilty(&cell.assessment));
     let told: Vec<String> = wrong
@@ -137,7 +137,7 @@ fn statements_that_arrive_twice_are_no_fault_of_the_lock() {
 
 fn cells_of_ttl(text: &str) -> Vec<Cell> {
     let scenario = Scenario::from_toml("some.toml", &format!("name = \"some\"\n{text}"));
-    let ttl = Registry::shelf().only(&["ttl"]).expect("it is on the shelf");
+    let ttl = Registry::builtin().only(&["ttl"]).expect("it is built in");
     compare(&ttl, &[scenario.expect("a scenario")], 1..5, &|_| {}, &AtomicBool::new(false)).cells
 }
 
@@ -162,7 +162,7 @@ fn nothing_holds_under_a_fault_of_which_a_part_was_left_out() {
 /// This back-off draws a number. A client that overlooks the answer does not ask again before its patience ends.
 #[test]
 fn every_client_that_backs_off_asks_again() {
-    for lock in Registry::shelf().descriptions() {
+    for lock in Registry::builtin().descriptions() {
         if lock.settings.iter().any(|setting| setting.key == "backoff") {
             let name = lock.name;
             let settings = r#"{ backoff = "decorrelated-jitter", acquire_timeout = "60s" }"#;

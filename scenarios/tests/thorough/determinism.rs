@@ -10,7 +10,7 @@ use locklab_protocols::locks::FAMILIES;
 use locklab_scenarios::catalogue;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::{KnownLocks, Scenario};
-use locklab_scenarios::sim::Recording;
+use locklab_sim::Recording;
 use rayon::prelude::*;
 use std::fmt::Write as _;
 use std::path::Path;
@@ -35,15 +35,15 @@ fn line(scenario: &str, protocol: &str, seed: u64) -> String {
     });
     let scenario =
         FOUND.iter().find(|found| found.name == scenario).expect("it is in the catalogue");
-    let lock = Registry::shelf().build(protocol, scenario).expect("it is on the shelf");
+    let lock = Registry::builtin().build(protocol, scenario).expect("it is built in");
     let outcome = lock.run(scenario, seed, Recording::Nothing);
     let (name, hash, steps) = (&scenario.name, outcome.hash, outcome.steps);
     format!("{name} {protocol} {seed} {hash:016x} {steps}")
 }
 
 fn runs() -> Vec<(&'static str, &'static str, u64)> {
-    let shelf = KnownLocks::shelf();
-    let protocols = shelf.names();
+    let builtin = KnownLocks::builtin();
+    let protocols = builtin.names();
     let of = |scenario: &'static str| {
         protocols
             .iter()
@@ -67,7 +67,7 @@ fn the_same_seed_is_the_same_run_in_one_process() {
 
 #[test]
 fn another_seed_is_another_run() {
-    for protocol in KnownLocks::shelf().names() {
+    for protocol in KnownLocks::builtin().names() {
         assert_ne!(line("calm", protocol, 1), line("calm", protocol, 2).replace(" 2 ", " 1 "));
     }
 }
@@ -87,8 +87,8 @@ fn threads_make_no_difference() {
 #[test]
 fn looking_makes_no_difference() {
     let scenario = catalogue::find("gc-pause-past-lease").expect("it is in the catalogue");
-    for protocol in KnownLocks::shelf().names() {
-        let lock = Registry::shelf().build(protocol, &scenario).expect("it is on the shelf");
+    for protocol in KnownLocks::builtin().names() {
+        let lock = Registry::builtin().build(protocol, &scenario).expect("it is built in");
         let mut seen = lock.run(&scenario, 1, Recording::Everything);
         assert!(!seen.trace.is_empty());
         seen.trace.clear();
@@ -120,11 +120,11 @@ fn prints_its_hashes_when_asked_to() {
 
 /// Those lines that are about the locks of a family, of whose folder this is the name.
 fn of_family(folder: &str, lines: &str) -> String {
-    let shelf = KnownLocks::shelf();
+    let builtin = KnownLocks::builtin();
     let family = folder.replace('_', "-");
     let is_of_it = |line: &&str| {
         let lock = line.split(' ').nth(1).expect("each line names its lock");
-        shelf.get(lock).expect("it is on the shelf").family == family
+        builtin.get(lock).expect("it is built in").family == family
     };
     lines.lines().filter(is_of_it).map(|line| format!("{line}\n")).collect()
 }

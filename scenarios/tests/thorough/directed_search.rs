@@ -4,18 +4,18 @@ mod journal;
 mod partitions;
 
 use journal::{Bug, Journal};
-use locklab_protocols::contract::{Event, WorkEvent};
+use locklab_contract::contract::{Event, WorkEvent};
+use locklab_contract::prelude::*;
+use locklab_contract::time::Time;
+use locklab_core::spec::Verdict;
 use locklab_protocols::locks::ttl::Ttl;
-use locklab_protocols::prelude::*;
-use locklab_protocols::spec::Verdict;
-use locklab_protocols::time::Time;
 use locklab_scenarios::any_lock::AnyLock;
 use locklab_scenarios::promise::promised;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::search::{BrokenPromise, draw_directed, first_finding};
-use locklab_scenarios::sim::Recording;
-use locklab_scenarios::sim::outcome::TraceEvent;
+use locklab_sim::Recording;
+use locklab_sim::outcome::TraceEvent;
 
 fn search(bug: Option<Bug>, runs: u64) -> Option<BrokenPromise> {
     first_finding(&Registry::empty().with(Journal { bug }), 1, runs, &mut || true)
@@ -52,7 +52,7 @@ fn a_hang_outside_the_fairness_assumptions_is_found() {
 
 #[test]
 fn a_directed_scenario_is_reproducible_and_survives_a_toml_round_trip() {
-    for entry in Registry::shelf().entries() {
+    for entry in Registry::builtin().entries() {
         for number in 1..=3 {
             let scenario = draw_directed(entry, number).expect("built-in locks can be surveyed");
             let text = scenario.to_toml();
@@ -68,7 +68,7 @@ fn a_directed_scenario_is_reproducible_and_survives_a_toml_round_trip() {
 
 #[test]
 fn every_pair_of_settings_is_changed_together() {
-    let registry = Registry::shelf();
+    let registry = Registry::builtin();
     let entry = registry.entry("shedlock").expect("a built-in lock");
     let lock = entry.description();
     let mut pairs = BTreeSet::new();
@@ -86,7 +86,7 @@ fn every_pair_of_settings_is_changed_together() {
 
 #[test]
 fn consul_is_run_where_it_promises_progress_despite_faults() {
-    let registry = Registry::shelf();
+    let registry = Registry::builtin();
     let entry = registry.entry("consul").expect("a built-in lock");
     let mut scenarios = (1..=90).filter_map(|number| draw_directed(entry, number));
     assert!(scenarios.any(|scenario| {
@@ -118,7 +118,7 @@ fn a_survey_shows_the_steps_of_the_run() {
 fn writers_downgrade_without_a_violation() {
     let text = "name = \"downgrades\"\n[workload]\nreads = 30\ndowngrades = true";
     let scenario = Scenario::from_toml("downgrades.toml", text).expect("a valid scenario");
-    let registry = Registry::shelf();
+    let registry = Registry::builtin();
     let build = |name| registry.build(name, &scenario).expect("a built-in lock");
     assert!(!scenario.is_for(build("ttl").as_ref()));
     for name in ["curator-read-write", "dlm"] {

@@ -1,19 +1,21 @@
 //! The exceptions that are written down of locks in scenarios: only what their promises do not say.
 
-use locklab_protocols::contract::Guarantee;
-use locklab_protocols::spec::{Goal, Verdict};
+use locklab_contract::contract::Guarantee;
+use locklab_contract::goal::Goal;
+use locklab_core::spec::Verdict;
 use locklab_scenarios::any_lock::AnyLock;
 use locklab_scenarios::catalogue;
 use locklab_scenarios::judge::exercise::{self, Demand, demand};
 use locklab_scenarios::judge::{Assessment, Expectation, Expectations, Totals, judge};
 use locklab_scenarios::registry::Registry;
-use locklab_scenarios::scenario::KnownLocks;
-use locklab_scenarios::scenario::{Exceptions, ExpectedVerdict, Scenario, add_exceptions};
-use locklab_scenarios::sim::Recording;
+use locklab_scenarios::scenario::{
+    Exceptions, ExpectedVerdict, KnownLocks, Scenario, add_exceptions,
+};
+use locklab_sim::Recording;
 use std::collections::{BTreeMap, BTreeSet};
 
 fn lock(name: &str, scenario: &Scenario) -> Box<dyn AnyLock> {
-    Registry::shelf().build(name, scenario).expect("it is on the shelf")
+    Registry::builtin().build(name, scenario).expect("it is built in")
 }
 
 fn scenario(text: &str) -> Scenario {
@@ -92,7 +94,7 @@ fn a_blind_monitor_is_noticed() {
 /// therefore checks that no run counts as exercised where its fault or goal does not apply.
 #[test]
 fn a_fault_that_does_not_apply_exercises_no_promise() {
-    let registry = Registry::shelf();
+    let registry = Registry::builtin();
     let mut checked = 0;
     for scenario in catalogue::all() {
         let locks =
@@ -180,7 +182,7 @@ fn a_goal_is_asked_of_the_locks_that_can_reach_it() {
 fn added(text: &str) -> Result<Scenario, String> {
     let mut scenarios = [scenario("name = \"calm\"\n[expect.ttl]\nprogress = \"broken\"")];
     let added =
-        add_exceptions(&mut scenarios, ("exceptions.toml", text), &KnownLocks::shelf().names());
+        add_exceptions(&mut scenarios, "exceptions.toml", text, &KnownLocks::builtin().names());
     let [scenario] = scenarios;
     added.map(|()| scenario).map_err(|error| error.to_string())
 }
@@ -230,9 +232,9 @@ fn what_is_wrong_with_a_file_of_exceptions_is_said_with_its_line() {
 /// have none, and a file that says so would hide a broken one.
 #[test]
 fn no_file_of_the_catalogue_excuses_a_broken_promise() {
-    let shelf = Registry::shelf();
+    let builtin = Registry::builtin();
     for scenario in catalogue::all() {
-        for entry in shelf.entries() {
+        for entry in builtin.entries() {
             let expectations = Expectations::of(entry.build(&scenario).as_ref(), &scenario);
             for (guarantee, Expectation { expected, promised }) in expectations.guarantees {
                 let excused = promised && expected == Some(ExpectedVerdict::Broken);

@@ -1,9 +1,9 @@
 //! Messages for a client that died reach it in its next life, and do no harm there.
 
+use locklab_comparison::suite::compare;
 use locklab_scenarios::judge::Judgement;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::suite::compare;
 use std::sync::atomic::AtomicBool;
 
 /// A holder dies with its question to the storage on its way, and is back before the answer.
@@ -37,7 +37,7 @@ fn what_was_meant_for_a_former_life_breaks_no_promise() {
     let scenario = Scenario::from_toml("some.toml", DIES_WHILE_IT_ASKS).expect("a scenario");
     let stop = AtomicBool::new(false);
     let found =
-        compare(&Registry::shelf(), &[scenario], 1..1 + crate::share_of(100), &|_| {}, &stop);
+        compare(&Registry::builtin(), &[scenario], 1..1 + crate::share_of(100), &|_| {}, &stop);
     let broken =
         found.cells.iter().filter(|cell| cell.promised && cell.verdict == Judgement::Broken);
     let told: Vec<String> = broken
@@ -52,9 +52,9 @@ fn what_was_meant_for_a_former_life_breaks_no_promise() {
 #[test]
 fn a_file_for_all_locks_is_one_for_each() {
     use locklab_scenarios::scenario::KnownLocks;
-    let shelf = Registry::shelf();
-    for lock in shelf.names() {
-        let known = KnownLocks::shelf().for_these(&[lock]);
+    let builtin = Registry::builtin();
+    for lock in builtin.names() {
+        let known = KnownLocks::builtin().for_these(&[lock]);
         let read = Scenario::from_toml_for("some.toml", DIES_WHILE_IT_ASKS, &known);
         assert!(read.is_ok(), "{lock}: {}", read.expect_err("it is refused"));
     }

@@ -1,15 +1,13 @@
 //! The proptest strategy: its restrictions, and how it shrinks.
 
-use locklab_protocols::contract::Guarantee;
-use locklab_scenarios::proptest::strategy::{Strategy, ValueTree};
-use locklab_scenarios::proptest::test_runner::{
-    Config, RngSeed, TestCaseError, TestError, TestRunner,
-};
+use locklab_contract::contract::Guarantee;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::search::plans;
 use locklab_scenarios::single_run::run;
 use locklab_sim::fault::FaultDuration;
+use proptest::strategy::{Strategy, ValueTree};
+use proptest::test_runner::{Config, RngSeed, TestCaseError, TestError, TestRunner};
 use std::cell::OnceCell;
 use std::time::Duration;
 
@@ -20,7 +18,7 @@ fn runner(seed: u64) -> TestRunner {
 
 #[test]
 fn ten_faults_shrink_to_those_that_matter() {
-    let locks = Registry::shelf();
+    let locks = Registry::builtin();
     let lock = locks.entry("ttl").unwrap();
     let has_two_holders = |scenario: &Scenario, seed| {
         run(lock.build(scenario).as_ref(), scenario, seed).is_broken(Guarantee::MutualExclusion)
@@ -63,7 +61,7 @@ fn ten_faults_shrink_to_those_that_matter() {
 
 #[test]
 fn faults_and_runs_shrink_in_length() {
-    let locks = Registry::shelf();
+    let locks = Registry::builtin();
     let strategy = plans(locks.entry("ttl").unwrap()).fault_kinds(["pause"]).faults(3..=3);
     let has_long_pause = |scenario: &Scenario| {
         let is_long = |lasting| lasting >= FaultDuration::For(Duration::from_millis(200));
@@ -82,7 +80,7 @@ fn faults_and_runs_shrink_in_length() {
 
 #[test]
 fn generated_scenarios_meet_the_restrictions() {
-    let (locks, limit) = (Registry::shelf(), Duration::from_millis(500));
+    let (locks, limit) = (Registry::builtin(), Duration::from_millis(500));
     let strategy = plans(locks.entry("redlock").unwrap())
         .fault_kinds(["pause", "crash"])
         .faults(2..=3)
@@ -101,7 +99,7 @@ fn generated_scenarios_meet_the_restrictions() {
 
 #[test]
 fn restrictions_that_no_scenario_meets_are_an_error() {
-    let locks = Registry::shelf();
+    let locks = Registry::builtin();
     let strategy = plans(locks.entry("ttl").unwrap()).fault_kinds(["cancel"]).faults(1..=1);
     let error = strategy.new_tree(&mut runner(1)).unwrap_err();
     assert!(error.message().contains("no scenario for `ttl`"), "{error}");
@@ -110,5 +108,5 @@ fn restrictions_that_no_scenario_meets_are_an_error() {
 #[test]
 #[should_panic(expected = "did you mean `pause`?")]
 fn a_misspelled_fault_kind_gets_a_suggestion() {
-    let _ = plans(Registry::shelf().entry("ttl").unwrap()).fault_kinds(["puase"]);
+    let _ = plans(Registry::builtin().entry("ttl").unwrap()).fault_kinds(["puase"]);
 }

@@ -3,7 +3,7 @@
 //! Each test also changes the setting or the fault, to show what decides the verdict.
 
 use crate::products::violates;
-use locklab_protocols::contract::Guarantee::{self, MutualExclusion, NoLostUpdate, Progress};
+use locklab_contract::contract::Guarantee::{self, MutualExclusion, NoLostUpdate, Progress};
 
 /// Two clients. The first asks for the lock at 1 s and runs one job; the second arrives later.
 #[derive(Clone, Copy)]

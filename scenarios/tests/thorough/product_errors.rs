@@ -4,7 +4,7 @@
 //! Each test also changes the setting or the fault, to show what decides the verdict.
 
 use crate::products::violates;
-use locklab_protocols::contract::Guarantee::{
+use locklab_contract::contract::Guarantee::{
     LeaseKept, Linearizable, MutualExclusion, NoLostUpdate, Progress,
 };
 

@@ -1,9 +1,7 @@
 //! Behaviour of ShedLock under Spring's scheduler, and of single-replica Kubernetes workloads.
 
 use super::products::violates;
-use locklab_protocols::contract::Guarantee::{
-    Linearizable, MutualExclusion, NoDoubleRun, Progress,
-};
+use locklab_contract::contract::Guarantee::{Linearizable, MutualExclusion, NoDoubleRun, Progress};
 
 const SCHEDULED_JOBS: [&str; 3] = ["shedlock", "cron", "cronjob"];
 

@@ -3,7 +3,7 @@
 //! Each test also turns the behavior off, to show that it is what decides the verdict.
 
 use crate::products::{scenario, violates};
-use locklab_protocols::contract::Guarantee::{MutualExclusion, NoLostUpdate, Progress, TokenOrder};
+use locklab_contract::contract::Guarantee::{MutualExclusion, NoLostUpdate, Progress, TokenOrder};
 
 /// Returns a fault that is injected this long after the first grant.
 fn after_grant(delay: &str, fault: &str) -> String {

@@ -5,9 +5,8 @@ mod error_paths;
 mod records;
 mod redis;
 mod sql;
-mod validation;
 
-use locklab_protocols::contract::Guarantee::{self, MutualExclusion, NoLostUpdate, Progress};
+use locklab_contract::contract::Guarantee::{self, MutualExclusion, NoLostUpdate, Progress};
 use locklab_scenarios::judge::Expectations;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::{ExpectedVerdict, KnownLocks, Scenario};
@@ -21,11 +20,11 @@ const FAILOVER: &str = include_str!("../product_cases/redisson-failover.toml");
 
 const SEEDS: u64 = 4;
 
-static LOCKS: LazyLock<Registry> = LazyLock::new(Registry::shelf);
+static LOCKS: LazyLock<Registry> = LazyLock::new(Registry::builtin);
 
 fn try_read(text: &str, lock: &str) -> Result<Scenario, String> {
     let name = LOCKS.entry(lock).expect("a known lock").name();
-    let known = KnownLocks::shelf().for_these(&[name]);
+    let known = KnownLocks::builtin().for_these(&[name]);
     Scenario::from_toml_lenient("test.toml", text, &known).map_err(|error| error.to_string())
 }
 

@@ -7,13 +7,13 @@
 //! artifact of it; those that are kept are in `regressions/`, and no file of proptest is, because
 //! its numbers make other plans once plans are drawn otherwise. `locklab search` tries many more.
 
-use locklab_protocols::spec::Verdict;
-use locklab_protocols::time::Time;
+use locklab_contract::time::Time;
+use locklab_core::spec::Verdict;
 use locklab_scenarios::promise::promised;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::search::draw;
-use locklab_scenarios::sim::Recording;
-use locklab_scenarios::sim::outcome::{TraceEntry, TraceEvent};
+use locklab_sim::Recording;
+use locklab_sim::outcome::{TraceEntry, TraceEvent};
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
 
@@ -30,13 +30,13 @@ fn runner(cases: u32) -> TestRunner {
 
 #[test]
 fn every_lock_keeps_its_promises_under_every_plan() {
-    for entry in Registry::shelf().entries() {
+    for entry in Registry::builtin().entries() {
         let keeps = |number: u64| {
             let scenario = draw(entry, number);
             let lock = entry.build(&scenario);
             let outcome = lock.run(&scenario, number, Recording::Nothing);
             for guarantee in promised(lock.as_ref(), &scenario) {
-                if let Some(Verdict::Broken { at, reason }) = outcome.verdicts.get(&guarantee) {
+                if let Some(Verdict::Broken { at, reason, .. }) = outcome.verdicts.get(&guarantee) {
                     let name = entry.name();
                     return Err(TestCaseError::fail(format!(
                         "{name}: {guarantee} broke at {at}: {reason}\ncargo run --release -- \
@@ -73,7 +73,7 @@ fn before(trace: &[TraceEntry], moment: Time, without: Option<usize>) -> Vec<Tra
 #[test]
 fn a_fault_changes_nothing_before_it_strikes() {
     let mut compared = 0;
-    for entry in Registry::shelf().entries() {
+    for entry in Registry::builtin().entries() {
         let strategy = (NUMBERS, any::<prop::sample::Index>());
         let agrees = |(number, which): (u64, prop::sample::Index)| {
             let with = draw(entry, number);
@@ -86,7 +86,7 @@ fn a_fault_changes_nothing_before_it_strikes() {
             let lock = entry.build(&with);
             let one = lock.run(&with, number, Recording::Everything);
             let other = lock.run(&without, number, Recording::Everything);
-            let strikes = one.bites[gone].struck.unwrap_or(Time(one.end.0 + 1));
+            let strikes = one.hits[gone].injected.unwrap_or(Time(one.end.0 + 1));
             let one = before(&one.trace, strikes, Some(gone));
             prop_assert_eq!(one, before(&other.trace, strikes, None));
             Ok(())

@@ -7,14 +7,14 @@
 
 mod draw;
 
-use locklab_protocols::application::{LockOrder, Workload};
-use locklab_protocols::contract::{Erased, Guarantee};
+use locklab_contract::application::{LockOrder, Workload};
+use locklab_contract::contract::{Erased, Guarantee};
+use locklab_core::spec::Verdict;
 use locklab_protocols::locks::raft::{Raft, RaftSettings};
-use locklab_protocols::spec::Verdict;
 use locklab_scenarios::any_lock::AnyLock;
 use locklab_scenarios::promise::inside;
 use locklab_scenarios::scenario::Scenario;
-use locklab_sim::outcome::{RunOutcome, never_felt};
+use locklab_sim::outcome::{RunOutcome, ineffective_fault};
 use locklab_sim::{Plan, Recording, run};
 use rayon::prelude::*;
 use std::collections::BTreeMap;
@@ -40,7 +40,7 @@ fn gives_up_in_line(raft: &Raft, scenario: &Scenario) -> bool {
     let at_once = work.locks_at_once.max(1);
     let commands = 2 * work.depth * if work.order == LockOrder::Set { 1 } else { at_once };
     // To the leader, to its followers and back, and their syncs, each behind one that is under way.
-    let link = scenario.network.delay.most();
+    let link = scenario.network.delay.longest();
     let command = 4 * link + 2 * scenario.sync_time;
     let storage = 2 * at_once * (2 * link + scenario.sync_time);
     let turn = commands * command + work.hold.longest + storage;
@@ -80,10 +80,10 @@ struct Totals {
 impl Totals {
     fn of(seed: u64, raft: &Raft, scenario: &Scenario, outcome: &RunOutcome) -> Self {
         let mut totals = Self { runs: 1, steps: outcome.steps, ..Self::default() };
-        for bites in outcome.bites.iter().filter(|bites| bites.count > 0) {
-            totals.bit.insert(bites.kind, 1);
+        for hits in outcome.hits.iter().filter(|hits| hits.count > 0) {
+            totals.bit.insert(hits.kind, 1);
         }
-        let not_felt = never_felt(&outcome.bites).map(Verdict::not_exercised);
+        let not_felt = ineffective_fault(&outcome.hits).map(Verdict::not_exercised);
         for (guarantee, verdict) in &outcome.verdicts {
             let must_hold = must_hold(raft, scenario, *guarantee);
             let counts = totals.verdicts.entry((*guarantee, must_hold)).or_default();

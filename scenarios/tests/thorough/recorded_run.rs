@@ -3,14 +3,14 @@
 use locklab_scenarios::catalogue;
 use locklab_scenarios::recorded_run::{RecordedRun, RepeatableRun};
 use locklab_scenarios::registry::Registry;
-use locklab_scenarios::sim::Recording;
-use locklab_scenarios::sim::outcome::TraceEntry;
 use locklab_scenarios::story::{StoryDetail, tell};
+use locklab_sim::Recording;
+use locklab_sim::outcome::TraceEntry;
 use std::time::Duration;
 
 fn heard(run: &dyn RecordedRun) -> Vec<TraceEntry> {
     let mut heard = Vec::new();
-    run.hear(&mut |event| heard.push(event.clone()));
+    run.for_each_event(&mut |event| heard.push(event.clone()));
     heard
 }
 
@@ -19,7 +19,7 @@ fn a_run_tells_the_same_whether_it_is_kept_or_played_again() {
     for (minutes, is_kept) in [(1, true), (4, false)] {
         let mut scenario = catalogue::find("gc-pause-past-lease").expect("it is in the catalogue");
         scenario.heal_at = Duration::from_secs(60 * minutes);
-        let lock = Registry::shelf().build("raft", &scenario).expect("it is on the shelf");
+        let lock = Registry::builtin().build("raft", &scenario).expect("it is built in");
         let kept = lock.run(&scenario, 1, Recording::Everything);
         let run = RepeatableRun::new(|record| lock.run(&scenario, 1, record));
         assert_eq!(run.is_kept(), is_kept, "{minutes} minutes have {} events", kept.trace.len());

@@ -1,7 +1,7 @@
 //! The search: what it draws is a scenario like any other, and what it finds depends on nothing
 //! but the numbers of its runs.
 
-use locklab_protocols::contract::Assumption;
+use locklab_contract::contract::Assumption;
 use locklab_protocols::profiles::{DEPLOYED_ON, TIMEOUTS};
 use locklab_scenarios::promise::{finite_work, promised};
 use locklab_scenarios::registry::Registry;
@@ -9,13 +9,13 @@ use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::search::{
     Corpus, CorpusPlan, SearchFindings, SearchTask, draw, first_finding, generate, mutate, search,
 };
-use locklab_scenarios::sim::fault::FaultSpec;
+use locklab_sim::fault::FaultSpec;
 use std::collections::{BTreeMap, BTreeSet};
 
 #[test]
 fn a_drawn_scenario_is_the_same_when_it_is_written_and_read() {
-    let shelf = Registry::shelf();
-    for entry in shelf.entries() {
+    let builtin = Registry::builtin();
+    for entry in builtin.entries() {
         for number in 0..crate::share_of(150) {
             let drawn = draw(entry, number);
             assert_eq!(drawn, draw(entry, number));
@@ -31,7 +31,7 @@ fn a_drawn_scenario_is_the_same_when_it_is_written_and_read() {
 /// promise is aimed at. One draw in five has anything in it, and does not count for the settings.
 #[test]
 fn the_draws_cover_the_vocabulary_and_the_promises() {
-    for entry in Registry::shelf().entries() {
+    for entry in Registry::builtin().entries() {
         let mut kinds = BTreeSet::new();
         let mut aimed = BTreeSet::new();
         let mut wanted = BTreeSet::new();
@@ -79,7 +79,7 @@ fn the_draws_cover_the_vocabulary_and_the_promises() {
 
 fn on_threads(threads: usize) -> SearchFindings {
     let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build().expect("threads");
-    let registry = Registry::shelf().only(&["ttl", "redlock"]).expect("they are there");
+    let registry = Registry::builtin().only(&["ttl", "redlock"]).expect("they are there");
     let task = SearchTask { registry: &registry, first_seed: 1, skip: 0, runs: 100, corpus: None };
     pool.install(|| search(task, &|| true, &mut |_, _| {}))
 }
@@ -94,7 +94,7 @@ fn one_thread_and_several_find_the_same() {
 
 #[test]
 fn a_search_that_may_not_begin_has_looked_at_nothing() {
-    let registry = Registry::shelf();
+    let registry = Registry::builtin();
     let task = SearchTask { registry: &registry, first_seed: 1, skip: 0, runs: 100, corpus: None };
     let found = search(task, &|| false, &mut |_, _| {});
     assert_eq!(found, SearchFindings::default());
@@ -102,8 +102,8 @@ fn a_search_that_may_not_begin_has_looked_at_nothing() {
 
 #[test]
 fn some_scenarios_are_controls() {
-    let shelf = Registry::shelf();
-    let ttl = shelf.entry("ttl").expect("it is there");
+    let builtin = Registry::builtin();
+    let ttl = builtin.entry("ttl").expect("it is there");
     let controls = (1..=160).filter(|number| draw(ttl, *number).faults.is_empty()).count();
     assert!((10..40).contains(&controls), "{controls}");
 }
@@ -112,7 +112,7 @@ fn some_scenarios_are_controls() {
 #[test]
 fn a_mutated_plan_is_a_plan() {
     let plans = crate::share_of(60);
-    for entry in Registry::shelf().entries() {
+    for entry in Registry::builtin().entries() {
         let mut changed = 0;
         for number in 1..=plans {
             let (parent, other) = (draw(entry, number), draw(entry, number + 1));
@@ -132,7 +132,7 @@ fn a_mutated_plan_is_a_plan() {
 /// on any number of threads.
 #[test]
 fn a_corpus_grows_and_is_gone_on_from() {
-    let registry = Registry::shelf().only(&["ttl-watchdog"]).expect("it is there");
+    let registry = Registry::builtin().only(&["ttl-watchdog"]).expect("it is there");
     let with = |corpus: &Corpus, first_seed: u64, threads: usize| {
         let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build().expect("threads");
         let mut kept: Vec<CorpusPlan> = Vec::new();
@@ -176,8 +176,8 @@ fn what_is_no_plan_of_a_corpus_is_refused() {
 
 #[test]
 fn the_first_finding_is_that_of_a_search() {
-    let shelf = Registry::shelf();
-    let naive = shelf.only(&["ttl-naive"]).expect("it is on the shelf");
+    let builtin = Registry::builtin();
+    let naive = builtin.only(&["ttl-naive"]).expect("it is built in");
     assert_eq!(first_finding(&naive, 1, 8, &mut || false), None);
     let found = first_finding(&naive, 1, 40, &mut || true);
     let task = SearchTask { registry: &naive, first_seed: 1, skip: 0, runs: 40, corpus: None };

@@ -3,12 +3,12 @@
 //! `LOCKLAB_REWRITE=1 cargo thorough shrink` writes the folder in
 //! `regressions/` anew.
 
-use locklab_protocols::contract::Guarantee;
-use locklab_scenarios::artifact::{Artifact, story};
-use locklab_scenarios::catalogue;
+use locklab_contract::contract::Guarantee;
+use locklab_scenarios::artifact::Artifact;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::shrink::{ChanceSource, ShrinkResult, USUAL_RUNS, shrink};
+use locklab_scenarios::shrink::{DEFAULT_RUNS, RngSource, ShrinkResult, shrink};
+use locklab_scenarios::{catalogue, story};
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::path::Path;
@@ -19,9 +19,9 @@ const FOLDER: &str =
 
 fn gc_pause(most_runs: u64) -> ShrinkResult {
     let scenario = catalogue::find("gc-pause-past-lease-unfenced").expect("it is in the catalogue");
-    let shelf = Registry::shelf();
-    let ttl = shelf.entry("ttl").expect("it is on the shelf");
-    let source = ChanceSource::Seed(1);
+    let builtin = Registry::builtin();
+    let ttl = builtin.entry("ttl").expect("it is built in");
+    let source = RngSource::Seed(1);
     shrink(ttl, &scenario, &source, Guarantee::MutualExclusion, most_runs, &mut |_| {
         ControlFlow::Continue(())
     })
@@ -31,24 +31,24 @@ fn gc_pause(most_runs: u64) -> ShrinkResult {
 /// Runs cost about a millisecond each, so the bound on runs is one on time.
 #[test]
 fn the_pause_of_a_holder_becomes_two_clients_one_server_and_one_fault() {
-    let shrunk = gc_pause(USUAL_RUNS);
+    let shrunk = gc_pause(DEFAULT_RUNS);
     assert_eq!((shrunk.after.clients, shrunk.after.servers, shrunk.after.faults), (2, 1, 1));
     assert!(shrunk.runs < 1_000, "{} runs", shrunk.runs);
     assert!(shrunk.schedule.is_empty(), "it needs no chance: {:?}", shrunk.schedule);
     assert!(shrunk.after.steps < shrunk.before.steps / 10);
     assert!(shrunk.scenario.heal_at <= Duration::from_secs(30));
 
-    let shelf = Registry::shelf();
-    let ttl = shelf.entry("ttl").expect("it is on the shelf");
+    let builtin = Registry::builtin();
+    let ttl = builtin.entry("ttl").expect("it is built in");
     let guarantee = Guarantee::MutualExclusion;
     let small = Artifact::new(ttl, shrunk.scenario, shrunk.schedule, guarantee, &shrunk.outcome);
-    let story = story(&small.recorded(ttl));
+    let story = story::text(&small.recorded(ttl));
     assert!(story.lines().count() <= 20, "{story}");
     assert!(story.contains("mutual-exclusion violated"), "{story}");
     if std::env::var_os("LOCKLAB_REWRITE").is_some() {
         small.save(Path::new(FOLDER), ttl).expect("the folder can be written");
     }
-    let kept = Artifact::load(Path::new(FOLDER), &shelf.known()).expect("it is there");
+    let kept = Artifact::load(Path::new(FOLDER), &builtin.known()).expect("it is there");
     assert_eq!(small, kept);
 }
 
@@ -68,9 +68,9 @@ fn with_long_tail() -> Scenario {
 
 #[test]
 fn trials_end_soon_after_a_safety_violation() {
-    let shelf = Registry::shelf();
-    let ttl = shelf.entry("ttl").expect("it is on the shelf");
-    let (source, guarantee) = (ChanceSource::Seed(1), Guarantee::MutualExclusion);
+    let builtin = Registry::builtin();
+    let ttl = builtin.entry("ttl").expect("it is built in");
+    let (source, guarantee) = (RngSource::Seed(1), Guarantee::MutualExclusion);
     let mut steps = BTreeSet::new();
     let shrunk = shrink(ttl, &with_long_tail(), &source, guarantee, 100, &mut |progress| {
         steps.insert(progress.size.steps);
@@ -85,10 +85,10 @@ fn trials_end_soon_after_a_safety_violation() {
 
 #[test]
 fn long_runs_count_as_several() {
-    let shelf = Registry::shelf();
-    let ttl = shelf.entry("ttl").expect("it is on the shelf");
+    let builtin = Registry::builtin();
+    let ttl = builtin.entry("ttl").expect("it is built in");
     let scenario = Scenario { heal_at: Duration::from_secs(600), ..with_long_tail() };
-    let (source, guarantee) = (ChanceSource::Seed(1), Guarantee::MutualExclusion);
+    let (source, guarantee) = (RngSource::Seed(1), Guarantee::MutualExclusion);
     let shrunk = shrink(ttl, &scenario, &source, guarantee, 20, &mut |_| ControlFlow::Continue(()));
     let runs = shrunk.expect("it breaks").runs;
     assert!(runs < 15, "{runs} runs");
@@ -97,17 +97,13 @@ fn long_runs_count_as_several() {
 #[test]
 fn what_does_not_break_is_not_shrunk() {
     let scenario = catalogue::find("calm").expect("it is in the catalogue");
-    let shelf = Registry::shelf();
-    let ttl = shelf.entry("ttl").expect("it is on the shelf");
-    let error = shrink(
-        ttl,
-        &scenario,
-        &ChanceSource::Seed(1),
-        Guarantee::MutualExclusion,
-        100,
-        &mut |_| ControlFlow::Continue(()),
-    )
-    .expect_err("nothing breaks")
-    .to_string();
+    let builtin = Registry::builtin();
+    let ttl = builtin.entry("ttl").expect("it is built in");
+    let error =
+        shrink(ttl, &scenario, &RngSource::Seed(1), Guarantee::MutualExclusion, 100, &mut |_| {
+            ControlFlow::Continue(())
+        })
+        .expect_err("nothing breaks")
+        .to_string();
     assert!(error.contains("is not violated"), "{error}");
 }

@@ -1,10 +1,10 @@
 //! The suite: what comes out does not depend on threads, on shards, or on who watches.
 
+use locklab_comparison::suite::{Comparison, Suite, SuiteProgress, compare};
 use locklab_scenarios::catalogue;
 use locklab_scenarios::judge::{Cell, Judgement};
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::suite::{Comparison, Suite, SuiteProgress, compare};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
@@ -15,7 +15,7 @@ fn some_scenarios() -> Vec<Scenario> {
 
 fn on_threads(threads: usize) -> Comparison {
     let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build().expect("threads");
-    let (registry, scenarios) = (Registry::shelf(), some_scenarios());
+    let (registry, scenarios) = (Registry::builtin(), some_scenarios());
     let seeds = 0..crate::share_of(8);
     pool.install(|| compare(&registry, &scenarios, seeds, &|_| {}, &AtomicBool::new(false)))
 }
@@ -30,7 +30,7 @@ fn one_thread_and_several_find_the_same() {
 
 #[test]
 fn the_shards_together_are_the_whole() {
-    let (registry, scenarios) = (Registry::shelf(), some_scenarios());
+    let (registry, scenarios) = (Registry::builtin(), some_scenarios());
     let suite = Suite::new(&registry, &scenarios, 0..3);
     let go_on = AtomicBool::new(false);
     let whole = suite.run(&|_| {}, &go_on);
@@ -52,7 +52,7 @@ fn the_shards_together_are_the_whole() {
 
 #[test]
 fn seeds_are_spent_where_a_verdict_is_in_doubt() {
-    let registry = Registry::shelf().only(&["ttl", "ticket"]).expect("they are there");
+    let registry = Registry::builtin().only(&["ttl", "ticket"]).expect("they are there");
     let scenarios = ["calm", "disk-lie", "server-wiped"];
     let scenarios = scenarios.map(|name| catalogue::find(name).expect("it is in the catalogue"));
     let suite = Suite::new(&registry, &scenarios, 1..21);
@@ -85,7 +85,7 @@ fn seeds_are_spent_where_a_verdict_is_in_doubt() {
 
 #[test]
 fn a_lock_meets_only_the_scenarios_that_are_for_it() {
-    let (registry, scenarios) = (Registry::shelf(), some_scenarios());
+    let (registry, scenarios) = (Registry::builtin(), some_scenarios());
     let found = Suite::new(&registry, &scenarios, 0..1).run(&|_| {}, &AtomicBool::new(false));
     let mut met = found.measures.iter().filter(|row| row.scenario == "redlock-clock-jump");
     assert_eq!(met.next().map(|row| row.protocol.as_str()), Some("redlock"));
@@ -94,7 +94,7 @@ fn a_lock_meets_only_the_scenarios_that_are_for_it() {
 
 #[test]
 fn progress_counts_every_run_once() {
-    let registry = Registry::shelf().only(&["ttl", "redlock"]).expect("they are there");
+    let registry = Registry::builtin().only(&["ttl", "redlock"]).expect("they are there");
     let scenarios = [catalogue::find("calm").expect("it is there")];
     let seen = Mutex::new(Vec::new());
     let on_progress = |progress: SuiteProgress<'_>| {
@@ -109,7 +109,7 @@ fn progress_counts_every_run_once() {
 
 #[test]
 fn a_suite_that_is_stopped_says_what_is_missing() {
-    let registry = Registry::shelf().only(&["ttl"]).expect("it is there");
+    let registry = Registry::builtin().only(&["ttl"]).expect("it is there");
     let scenarios = [catalogue::find("gc-pause-past-lease").expect("it is there")];
     let (stop, runs) = (AtomicBool::new(false), AtomicU64::new(0));
     let stop_soon = |_: SuiteProgress<'_>| {
@@ -127,7 +127,7 @@ fn a_suite_that_is_stopped_says_what_is_missing() {
 
 #[test]
 fn a_suite_that_never_ran_found_nothing() {
-    let registry = Registry::shelf().only(&["ttl"]).expect("it is there");
+    let registry = Registry::builtin().only(&["ttl"]).expect("it is there");
     let scenarios = [catalogue::find("gc-pause-past-lease").expect("it is there")];
     let found = compare(&registry, &scenarios, 0..10, &|_| {}, &AtomicBool::new(true));
     for cell in &found.cells {
@@ -138,6 +138,6 @@ fn a_suite_that_never_ran_found_nothing() {
 
 #[test]
 fn a_slip_of_the_finger_finds_its_lock() {
-    let error = Registry::shelf().only(&["redlok"]).expect_err("there is none");
+    let error = Registry::builtin().only(&["redlok"]).expect_err("there is none");
     assert_eq!(error.to_string(), "unknown lock `redlok`; did you mean `redlock`?");
 }

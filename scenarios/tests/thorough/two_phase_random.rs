@@ -8,8 +8,8 @@
 
 mod plans;
 
-use locklab_protocols::contract::{Erased, Guarantee};
-use locklab_protocols::spec::Verdict;
+use locklab_contract::contract::{Erased, Guarantee};
+use locklab_core::spec::Verdict;
 use locklab_scenarios::any_lock::AnyLock;
 use locklab_scenarios::promise::inside;
 use locklab_sim::Recording;
@@ -24,7 +24,7 @@ struct Sum {
     /// where it was not promised.
     verdicts: BTreeMap<(String, Guarantee), [u64; 3]>,
     /// For each kind of fault: in how many plans, and how often it bit.
-    bites: BTreeMap<&'static str, (u64, u64)>,
+    hits: BTreeMap<&'static str, (u64, u64)>,
     broken: Vec<String>,
 }
 
@@ -35,9 +35,9 @@ impl Sum {
         let checked = if seed % 4 == 3 { checked.checking_steps() } else { checked };
         let mut outcome = checked.run(&scenario, seed, Recording::Nothing);
         // A fault that found nobody to bite leaves the run unexercised: it is taken out.
-        if outcome.bites.iter().any(|bites| bites.count == 0) {
-            let mut bites = outcome.bites.iter();
-            scenario.faults.retain(|_| bites.next().is_some_and(|bites| bites.count > 0));
+        if outcome.hits.iter().any(|hits| hits.count == 0) {
+            let mut hits = outcome.hits.iter();
+            scenario.faults.retain(|_| hits.next().is_some_and(|hits| hits.count > 0));
             outcome = checked.run(&scenario, seed, Recording::Nothing);
         }
         let mut sum = Self { runs: 1, ..Self::default() };
@@ -48,7 +48,7 @@ impl Sum {
             let name = AnyLock::name(&lock).to_owned();
             let counts = sum.verdicts.entry((name, *guarantee)).or_default();
             match verdict {
-                Verdict::Broken { at, reason } if promised => sum.broken.push(format!(
+                Verdict::Broken { at, reason, .. } if promised => sum.broken.push(format!(
                     "seed {seed}: {guarantee} at {at}: {reason}\n{lock:?}\n{}",
                     scenario.to_toml()
                 )),
@@ -58,10 +58,10 @@ impl Sum {
                 _ => {}
             }
         }
-        for bites in &outcome.bites {
-            let (plans, count) = sum.bites.entry(bites.kind).or_default();
-            *plans += u64::from(bites.count > 0);
-            *count += bites.count;
+        for hits in &outcome.hits {
+            let (plans, count) = sum.hits.entry(hits.kind).or_default();
+            *plans += u64::from(hits.count > 0);
+            *count += hits.count;
         }
         sum
     }
@@ -72,8 +72,8 @@ impl Sum {
             let mine = self.verdicts.entry(key).or_default();
             mine.iter_mut().zip(counts).for_each(|(mine, count)| *mine += count);
         }
-        for (kind, (plans, count)) in other.bites {
-            let mine = self.bites.entry(kind).or_default();
+        for (kind, (plans, count)) in other.hits {
+            let mine = self.hits.entry(kind).or_default();
             *mine = (mine.0 + plans, mine.1 + count);
         }
         self.broken.extend(other.broken);
@@ -82,7 +82,7 @@ impl Sum {
 
     fn print(&self) {
         println!("{} runs", self.runs);
-        for (kind, (plans, count)) in &self.bites {
+        for (kind, (plans, count)) in &self.hits {
             println!("{kind}: bit in {plans} plans, {count} times");
         }
         for ((lock, guarantee), [held, idle, broken]) in &self.verdicts {

@@ -7,25 +7,25 @@
 
 mod ball;
 
-use locklab_protocols::application::Workload;
-use locklab_protocols::contract::{Fencing, Input, Observation, Protocol};
-use locklab_protocols::id::{NodeId, ServerId};
+use locklab_contract::application::Workload;
+use locklab_contract::contract::{Fencing, Input, Observation, Protocol};
+use locklab_contract::id::{NodeId, ServerId};
+use locklab_contract::stable_hash::StableHasher;
+use locklab_contract::system::{Packet, System, SystemConfig, SystemInput};
+use locklab_contract::time::Time;
+use locklab_core::spec::{MonitorSettings, Monitors};
 use locklab_protocols::locks::raft::Raft;
 use locklab_protocols::locks::raft::log::{Index, Term};
 use locklab_protocols::locks::raft::message::{AppendEntries, RaftMessage};
 use locklab_protocols::locks::redlock::Redlock;
 use locklab_protocols::locks::ttl::Ttl;
 use locklab_protocols::locks::two_phase::TwoPhase;
-use locklab_protocols::spec::{MonitorSettings, Monitors};
-use locklab_protocols::stable_hash::StableHasher;
-use locklab_protocols::system::{Packet, System, SystemConfig, SystemInput};
-use locklab_protocols::time::Time;
-use locklab_sim::chance::Chance;
 use locklab_sim::links::Links;
 use locklab_sim::network::Network;
 use locklab_sim::observer::Observer;
 use locklab_sim::outcome::TraceEvent;
 use locklab_sim::queue::Queue;
+use locklab_sim::rng::SimRng;
 use locklab_sim::{Plan, Recording, run};
 use std::hash::Hash;
 use std::hint::black_box;
@@ -110,9 +110,9 @@ fn steps_of(protocol: &impl Protocol, plan: &Plan) -> u64 {
 fn fates(times: u64) -> u64 {
     let ids = [NodeId::Server(ServerId(1)), NodeId::Server(ServerId(2))];
     let mut links = Links::new(&Network::default(), &ids);
-    let mut chance = Chance::new(1, &"fates");
+    let mut rng = SimRng::new(1, &"fates");
     for _ in 0..times {
-        _ = black_box(links.fate(black_box(0), black_box(1), &mut chance, |_| ()));
+        _ = black_box(links.fate(black_box(0), black_box(1), &mut rng, |_| ()));
     }
     times
 }
@@ -182,8 +182,8 @@ fn states(times: u64) -> u64 {
 
 /// Something is put into a queue in which much waits, and what comes next is taken out.
 fn pushes(times: u64) -> u64 {
-    let mut chance = Chance::new(1, &"pushes");
-    let delays: Vec<u64> = (0..WAITING).map(|_| chance.between(1_000_000, 10_000_000)).collect();
+    let mut rng = SimRng::new(1, &"pushes");
+    let delays: Vec<u64> = (0..WAITING).map(|_| rng.between(1_000_000, 10_000_000)).collect();
     let mut queue = Queue::default();
     for delay in &delays {
         queue.push(Time(*delay), 0_u64);

@@ -1,8 +1,8 @@
 //! The limit: a loop that takes the next event and hashes it.
 
 use super::{DELAY, EVERY, NODES, SIMULATED};
-use locklab_protocols::stable_hash::StableHasher;
-use locklab_sim::chance::Chance;
+use locklab_contract::stable_hash::StableHasher;
+use locklab_sim::rng::SimRng;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::hash::{Hash, Hasher};
@@ -19,7 +19,7 @@ enum Event {
 }
 
 struct Loop {
-    chance: Chance,
+    rng: SimRng,
     heap: BinaryHeap<Reverse<(u64, u64, usize, Event)>>,
     sequence: u64,
 }
@@ -31,7 +31,7 @@ impl Loop {
     }
 
     fn send(&mut self, now: u64, to: usize, event: Event) {
-        let takes = self.chance.between(DELAY.start() * MILLISECOND, DELAY.end() * MILLISECOND);
+        let takes = self.rng.between(DELAY.start() * MILLISECOND, DELAY.end() * MILLISECOND);
         self.push(now + takes, to, event);
     }
 }
@@ -39,8 +39,7 @@ impl Loop {
 /// One run; how many messages arrived.
 pub(crate) fn run(seed: u64) -> u64 {
     let (every, end) = (EVERY.as_nanos() as u64, SIMULATED.as_nanos() as u64);
-    let mut queue =
-        Loop { chance: Chance::new(seed, &"bare"), heap: BinaryHeap::new(), sequence: 0 };
+    let mut queue = Loop { rng: SimRng::new(seed, &"bare"), heap: BinaryHeap::new(), sequence: 0 };
     let mut hash = StableHasher::default();
     let mut heard = [0_u64; NODES];
     (0..NODES).for_each(|node| queue.push(every, node, Event::Timer));

@@ -1,7 +1,7 @@
 //! This simulator: servers that know nothing of locks, and all monitors all the same.
 
 use super::{DELAY, EVERY, NODES, SIMULATED};
-use locklab_protocols::prelude::*;
+use locklab_contract::prelude::*;
 use locklab_sim::network::{Delay, Network};
 use locklab_sim::{Plan, Recording};
 use std::hint::black_box;

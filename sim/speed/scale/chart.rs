@@ -48,15 +48,15 @@ pub(crate) fn can_be_written(file: &Path) -> Result<(), String> {
 fn draw<'a>(measured: &Measured, area: &Area<'a>) -> Result<(), Failed<'a>> {
     let Measured { curve, values } = measured;
     let points = || curve.series.iter().flat_map(|series| &series.points);
-    let least = points().map(|point| point.x).min().unwrap_or(1) as f64;
-    let most = points().map(|point| point.x).max().unwrap_or(1) as f64;
+    let min = points().map(|point| point.x).min().unwrap_or(1) as f64;
+    let max = points().map(|point| point.x).max().unwrap_or(1) as f64;
     let highest = values.iter().flatten().copied().fold(1.0, f64::max);
     let mut chart = ChartBuilder::on(area)
         .caption(curve.measures, ("sans-serif", 17))
         .margin(12)
         .x_label_area_size(42)
         .y_label_area_size(56)
-        .build_cartesian_2d((least * 0.8..most * 1.25).log_scale(), 0.0..highest * 1.3)?;
+        .build_cartesian_2d((min * 0.8..max * 1.25).log_scale(), 0.0..highest * 1.3)?;
     chart
         .configure_mesh()
         .light_line_style(TRANSPARENT)

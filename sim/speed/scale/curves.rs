@@ -1,7 +1,7 @@
 //! The curves that are measured: the protocols of each, and the amounts of what it is about.
 
-use locklab_protocols::application::Workload;
-use locklab_protocols::contract::Protocol;
+use locklab_contract::application::Workload;
+use locklab_contract::contract::Protocol;
 use locklab_protocols::locks::raft::Raft;
 use locklab_protocols::locks::redlock::Redlock;
 use locklab_protocols::locks::sharded::ShardedLock;

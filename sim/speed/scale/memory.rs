@@ -9,7 +9,7 @@
 
 use super::Measured;
 use super::curves::{Curve, Job, Point, Series, Work, divided};
-use locklab_protocols::contract::Protocol;
+use locklab_contract::contract::Protocol;
 use locklab_protocols::locks::raft::Raft;
 use locklab_protocols::locks::ttl::Ttl;
 use std::process::Command;

@@ -9,7 +9,7 @@
 
 use super::visits::{Visit, Visits};
 use super::{Opening, VIEWS};
-use crate::chance::Chance;
+use crate::rng::SimRng;
 use hashbrown::HashTable;
 
 /// The cost of setting up a run, in steps.
@@ -55,10 +55,10 @@ impl Archive {
     /// Adds the states of the next run. Among the paths to a state, it favours short ones and those
     /// in runs of a high `value`, which must not be zero.
     pub fn add(&mut self, visits: &Visits, value: u64) {
-        let mut chance = Chance::new(visits.steps, &("archive", self.runs));
+        let mut rng = SimRng::new(visits.steps, &("archive", self.runs));
         for &Visit { view, state, count, opening, steps_before, .. } in &visits.all {
             let cost = BASE_COST + steps_before + visits.steps / 2;
-            let rank = (chance.number() >> 44) * cost / value;
+            let rank = (rng.number() >> 44) * cost / value;
             let path = Path { run: self.runs, opening, cost, rank };
             let View { entries, positions } = &mut self.views[view];
             let position = *positions
@@ -82,12 +82,12 @@ impl Archive {
     ///
     /// Rare and cheap states are favoured. A return counts as a visit, so a state becomes less
     /// attractive as it is explored.
-    pub fn choose(&self, chance: &mut Chance) -> Option<(usize, Opening)> {
-        let entries = &self.views[chance.below(VIEWS as u64) as usize].entries;
+    pub fn choose(&self, rng: &mut SimRng) -> Option<(usize, Opening)> {
+        let entries = &self.views[rng.below(VIEWS as u64) as usize].entries;
         let weight = |Entry { runs, path, .. }: &Entry| {
             ((1 << 52) / (runs * path.cost)).isqrt() * path.opening.importance()
         };
-        let mut left = chance.below(entries.iter().map(weight).sum());
+        let mut left = rng.below(entries.iter().map(weight).sum());
         let is_chosen =
             |entry: &&Entry| left.checked_sub(weight(entry)).map(|it| left = it).is_none();
         entries.iter().find(is_chosen).map(|entry| (entry.path.run, entry.path.opening))
@@ -114,8 +114,8 @@ mod tests {
     use super::super::VisitLog;
     use super::*;
     use crate::survey::Step;
-    use locklab_core::id::NodeId;
-    use locklab_core::time::Time;
+    use locklab_contract::id::NodeId;
+    use locklab_contract::time::Time;
     use std::sync::Arc;
 
     const COMMON: u64 = 1;
@@ -123,7 +123,7 @@ mod tests {
 
     /// Records steps of these kinds. Returns their visits, and how many were chosen for a fault.
     fn run(archive: &Archive, seed: u64, kinds: &[u64]) -> (Visits, usize) {
-        let mut log = VisitLog::new(0, Arc::new(archive.clone()), 10, Chance::new(seed, &"test"));
+        let mut log = VisitLog::new(0, Arc::new(archive.clone()), 10, SimRng::new(seed, &"test"));
         let step = |at| Step { at, node: NodeId::Storage, from: None, to: None, writes: false };
         let opening =
             |step| Opening { step, is_silent: true, is_exposed: false, has_leader: false };
@@ -144,9 +144,9 @@ mod tests {
 
     #[test]
     fn a_rare_state_is_revisited_most_often() {
-        let (archive, mut chance) = (archive(), Chance::new(1, &"test"));
-        assert_eq!(Archive::default().choose(&mut chance), None);
-        let ways = (0..1_000).filter_map(|_| archive.choose(&mut chance));
+        let (archive, mut rng) = (archive(), SimRng::new(1, &"test"));
+        assert_eq!(Archive::default().choose(&mut rng), None);
+        let ways = (0..1_000).filter_map(|_| archive.choose(&mut rng));
         let rare = ways.filter(|(run, it)| (*run, it.step.at) == (99, Time(RARE))).count();
         assert!((850..970).contains(&rare), "{rare}");
     }

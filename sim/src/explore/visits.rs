@@ -1,9 +1,9 @@
 //! The abstract states of one run.
 
 use super::{Archive, Opening, VIEWS};
-use crate::chance::Chance;
+use crate::rng::SimRng;
 use hashbrown::HashTable;
-use locklab_core::stable_hash::StableHasher;
+use locklab_contract::stable_hash::StableHasher;
 use std::sync::Arc;
 
 /// The probability 1, in the fixed-point numbers of this module.
@@ -54,16 +54,16 @@ pub(crate) struct VisitLog {
     archive: Arc<Archive>,
     /// For each view, the probability of a fault in a state that has been seen once.
     odds: [u64; VIEWS],
-    chance: Chance,
+    rng: SimRng,
 }
 
 impl VisitLog {
-    pub(crate) fn new(nodes: usize, archive: Arc<Archive>, eagerness: u64, chance: Chance) -> Self {
+    pub(crate) fn new(nodes: usize, archive: Arc<Archive>, eagerness: u64, rng: SimRng) -> Self {
         let odds = archive.sizes().map(|states| {
             CERTAIN * eagerness * (archive.runs() + 1) / (VIEWS as u64 * states.max(100))
         });
         let nodes = vec![NodeMemory::default(); nodes];
-        Self { nodes, visits: Vec::new(), positions: HashTable::new(), archive, odds, chance }
+        Self { nodes, visits: Vec::new(), positions: HashTable::new(), archive, odds, rng }
     }
 
     /// Records a step of this kind, with its circumstances in each view. Returns true if the step is
@@ -90,13 +90,13 @@ impl VisitLog {
             }
             let visit = &mut visits[position];
             visit.count += 1;
-            if self.chance.below(visit.count) == 0 {
+            if self.rng.below(visit.count) == 0 {
                 (visit.opening, visit.steps_before) = (opening, steps_before);
             }
             odds += self.odds[view] / (visit.archived + visit.count);
         }
         // The limit keeps the first of several rare steps from taking all faults.
-        self.chance.below(CERTAIN) < (odds * opening.importance()).min(CERTAIN / 3)
+        self.rng.below(CERTAIN) < (odds * opening.importance()).min(CERTAIN / 3)
     }
 
     pub(crate) fn finish(self, steps: u64) -> Visits {

@@ -7,8 +7,8 @@
 use super::kinds::Cancellation;
 use crate::network::Delay;
 use crate::target::Targets;
-use crate::text::SignedDuration;
-use locklab_core::contract::OperatorAct;
+use locklab_contract::contract::OperatorAct;
+use locklab_contract::text::SignedDuration;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 

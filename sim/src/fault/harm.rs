@@ -4,8 +4,8 @@ use super::does::{DiskLoss, FaultAction, NodeFault};
 use super::kinds::{Cut, FaultSpec};
 use super::lasting::FaultDuration;
 use crate::fault::LinkFault;
-use locklab_core::contract::OperatorAct;
-use locklab_core::text::percent::Percent;
+use locklab_contract::contract::OperatorAct;
+use locklab_contract::text::percent::Percent;
 use std::time::Duration;
 
 /// The assumptions that a fault violates; none by default.
@@ -87,7 +87,7 @@ fn of_links(policy: LinkFault) -> BrokenAssumptions {
         // Lost renewals count as a partition, because they have the same effect on the lease.
         LinkFault::RenewalLoss => BrokenAssumptions { cuts: true, loses: true, ..none },
         LinkFault::Duplicate { .. } => BrokenAssumptions { duplicates: true, ..none },
-        LinkFault::Delay(by) => BrokenAssumptions { delays_by: by.most(), ..none },
+        LinkFault::Delay(by) => BrokenAssumptions { delays_by: by.longest(), ..none },
         LinkFault::Reorder { by, .. } => BrokenAssumptions { delays_by: by, ..none },
     }
 }

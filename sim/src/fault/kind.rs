@@ -6,7 +6,7 @@ use super::lasting::FaultDuration;
 use super::sampler::Sampler;
 use super::strike_time::StrikeTime;
 use super::tier::Tier;
-use locklab_core::text::UsageError;
+use locklab_contract::text::UsageError;
 
 /// A kind of fault: the value next to `when` in a scenario file, and its properties.
 pub trait FaultKind: Clone {

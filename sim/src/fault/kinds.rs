@@ -8,7 +8,7 @@ use super::lasting::FaultDuration;
 use super::sampler::Sampler;
 use super::strike_time::StrikeTime;
 use super::tier::Tier;
-use locklab_core::text::UsageError;
+use locklab_contract::text::UsageError;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 

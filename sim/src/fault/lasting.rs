@@ -53,7 +53,7 @@ impl<'de> Deserialize<'de> for FaultDuration {
         match String::deserialize(from)?.as_str() {
             "heal" => Ok(Self::UntilHeal),
             "ever" => Ok(Self::ForEver),
-            text => crate::text::parse_duration(text)
+            text => locklab_contract::text::parse_duration(text)
                 .map(Self::For)
                 .map_err(|error| serde::de::Error::custom(format!("{error}. A fault can also last until all faults are healed (`heal`) or forever (`ever`)"))),
         }

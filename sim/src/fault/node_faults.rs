@@ -1,7 +1,7 @@
 //! The faults that are active on one node, and which of them affect each of its operations.
 
 use super::does::NodeFault;
-use locklab_core::contract::Clock;
+use locklab_contract::contract::Clock;
 use std::time::Duration;
 
 /// The faults that are active on one node, by plan index, so that each can end independently and be
@@ -70,11 +70,11 @@ impl NodeFaults {
     /// Reports every fault that takes effect when this clock is read or a timer is set on it.
     /// `exact` is true if the clock's reading matters, and not only its rate.
     #[inline]
-    pub fn feel_clock(&self, clock: Clock, exact: bool, bite: impl FnMut(usize)) {
+    pub fn feel_clock(&self, clock: Clock, exact: bool, record_hit: impl FnMut(usize)) {
         let wall = clock == Clock::Wall;
         let frozen: &[usize] = if wall { &self.frozen } else { &[] };
         let wrong: &[usize] = if wall && exact { &self.wrong_wall } else { &[] };
-        self.wrong_rate.iter().chain(frozen).chain(wrong).copied().for_each(bite);
+        self.wrong_rate.iter().chain(frozen).chain(wrong).copied().for_each(record_hit);
     }
 }
 
@@ -100,7 +100,7 @@ impl NodeFault {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::text::SignedDuration;
+    use locklab_contract::text::SignedDuration;
 
     fn felt(faults: &NodeFaults, clock: Clock, exact: bool) -> Vec<usize> {
         let mut felt = Vec::new();

@@ -1,16 +1,16 @@
 //! Generates the parts of a fault: targets, link endpoints and durations.
 
-use crate::chance::Chance;
+use crate::rng::SimRng;
 use crate::target::{Target, Targets};
-use crate::text::SignedDuration;
-use locklab_core::id::{ClientId, ServerId};
+use locklab_contract::id::{ClientId, ServerId};
+use locklab_contract::text::SignedDuration;
 use std::time::Duration;
 
 /// Generates the parts of a random fault.
 #[derive(Debug)]
 pub struct Sampler<'a> {
     /// The random number stream.
-    pub chance: &'a mut Chance,
+    pub rng: &'a mut SimRng,
     /// The number of clients.
     pub clients: usize,
     /// The number of servers.
@@ -24,7 +24,7 @@ pub struct Sampler<'a> {
 impl Sampler<'_> {
     /// Returns a number below `bound`.
     pub fn below(&mut self, bound: usize) -> usize {
-        self.chance.below(bound as u64) as usize
+        self.rng.below(bound as u64) as usize
     }
 
     /// Returns one of these values.
@@ -33,12 +33,12 @@ impl Sampler<'_> {
     }
 
     /// Returns a duration in this inclusive range of milliseconds.
-    pub fn millis(&mut self, least: u64, most: u64) -> Duration {
-        Duration::from_millis(self.chance.between(least, most))
+    pub(crate) fn millis(&mut self, min: u64, max: u64) -> Duration {
+        Duration::from_millis(self.rng.between(min, max))
     }
 
     /// Returns one of these durations, given in milliseconds.
-    pub fn one_of_millis(&mut self, all: &[u64]) -> Duration {
+    pub(crate) fn one_of_millis(&mut self, all: &[u64]) -> Duration {
         Duration::from_millis(self.one_of(all))
     }
 
@@ -54,7 +54,7 @@ impl Sampler<'_> {
     }
 
     /// Returns a target among the clients, most often the holder.
-    pub fn client(&mut self) -> Target {
+    pub(crate) fn client(&mut self) -> Target {
         match self.below(6) {
             0..3 => Target::Holder,
             3 => Target::NextWaiter,
@@ -64,12 +64,12 @@ impl Sampler<'_> {
     }
 
     /// Returns a target among the servers, or occasionally the storage.
-    pub fn server_or_storage(&mut self) -> Targets {
-        if self.chance.percent(80) { self.server().into() } else { Target::Storage.into() }
+    pub(crate) fn server_or_storage(&mut self) -> Targets {
+        if self.rng.percent(80) { self.server().into() } else { Target::Storage.into() }
     }
 
     /// Returns any target. If an event triggers the fault, this may be the event's node.
-    pub fn nodes(&mut self, by_event: bool) -> Targets {
+    pub(crate) fn nodes(&mut self, by_event: bool) -> Targets {
         match self.below(10) {
             0..3 if by_event => Target::Subject.into(),
             0..5 => self.server().into(),
@@ -79,19 +79,19 @@ impl Sampler<'_> {
     }
 
     /// Returns a link endpoint: all nodes, or a subset.
-    pub fn end(&mut self, by_event: bool) -> Targets {
-        if self.chance.percent(40) { Targets::default() } else { self.nodes(by_event) }
+    pub(crate) fn end(&mut self, by_event: bool) -> Targets {
+        if self.rng.percent(40) { Targets::default() } else { self.nodes(by_event) }
     }
 
     /// Returns a percentage of messages, and their senders and receivers.
-    pub fn share(&mut self, by_event: bool) -> (u32, Targets, Targets) {
+    pub(crate) fn share(&mut self, by_event: bool) -> (u32, Targets, Targets) {
         let percent = self.one_of(&[5, 20, 50, 100]);
         (percent, self.end(by_event), self.end(by_event))
     }
 
     /// Returns a wall clock offset of up to two leases in either direction.
-    pub fn shift(&mut self) -> SignedDuration {
+    pub(crate) fn shift(&mut self) -> SignedDuration {
         let by = self.millis(1, self.lease * 2);
-        SignedDuration { back: self.chance.percent(50), by }
+        SignedDuration { back: self.rng.percent(50), by }
     }
 }

@@ -3,8 +3,8 @@
 use crate::bounds::NTH;
 use crate::names;
 use crate::target::Targets;
-use crate::text::{duration, optional_duration, parse_duration};
-use locklab_core::contract::Trigger;
+use locklab_contract::contract::Trigger;
+use locklab_contract::text::{duration, optional_duration, parse_duration};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fmt;
 use std::time::Duration;

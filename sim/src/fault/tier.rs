@@ -1,6 +1,6 @@
 //! How common a fault is in production.
 
-use locklab_core::schemars::JsonSchema;
+use locklab_contract::schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// How common a fault is in production.
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "kebab-case")]
-#[schemars(crate = "locklab_core::schemars")]
+#[schemars(crate = "locklab_contract::schemars")]
 pub enum Tier {
     /// No faults.
     Calm,

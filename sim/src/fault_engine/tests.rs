@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::fault::{ClockStrobe, Crash, Cut, DiskLoss, FaultSpec, Loss, Pause, StrikeTime, Target};
-use locklab_core::id::{ClientId, ServerId};
+use locklab_contract::id::{ClientId, ServerId};
 use std::convert::Infallible;
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -182,9 +182,9 @@ fn a_fault_ends_after_its_duration_or_at_the_heal() {
             "10000 healed, as 3 says",
         ]
     );
-    let bites = notes.engine.bites();
-    assert_eq!(bites[1].ended, Some(Time::ZERO + 10 * SECOND));
-    assert_eq!((bites[2].struck, bites[2].ended), (Some(Time::ZERO + 4 * SECOND), None));
+    let hits = notes.engine.hits();
+    assert_eq!(hits[1].ended, Some(Time::ZERO + 10 * SECOND));
+    assert_eq!((hits[2].injected, hits[2].ended), (Some(Time::ZERO + 4 * SECOND), None));
 }
 
 #[test]
@@ -235,7 +235,7 @@ fn a_fault_without_a_target_waits_only_if_configured_to() {
     let said = notes.until(9 * SECOND).said();
     let begun: Vec<&String> = said.iter().filter(|said| said.contains("begins")).collect();
     assert_eq!(begun, ["2000 fault 1 begins at [1]", "2000 fault 2 begins at [1]"]);
-    assert_eq!(notes.engine.bites()[0].struck, None);
+    assert_eq!(notes.engine.hits()[0].injected, None);
 }
 
 /// A fault recurs until the heal, even if it once found no target.
@@ -253,8 +253,8 @@ fn a_recurring_fault_repeats_until_the_heal() {
     let at = [2000, 5000, 8000].map(|at| format!("{at} fault 1 begins at [2]"));
     assert_eq!(begun, at.iter().collect::<Vec<_>>());
     assert!(notes.agenda.is_empty());
-    let bites = notes.engine.bites();
-    assert_eq!((bites[0].struck, bites[1].cut_short), (None, None));
+    let hits = notes.engine.hits();
+    assert_eq!((hits[0].injected, hits[1].cut_short), (None, None));
 }
 
 /// If no node gets the role, the wait ends at the heal.
@@ -280,7 +280,7 @@ fn a_fault_that_the_heal_truncates_is_reported() {
     let open = at(2 * SECOND, pause(client(2), FaultDuration::UntilHeal));
     let mut notes = Notes::of(vec![Fault { when, kind: long }, whole, open]);
     notes.until(7 * SECOND).event(Trigger::Granted, 1).until(20 * SECOND);
-    let cut_short = notes.engine.bites().into_iter().map(|bites| bites.cut_short);
+    let cut_short = notes.engine.hits().into_iter().map(|hits| hits.cut_short);
     let cut_short: Vec<Option<TruncatedFault>> = cut_short.collect();
     assert_eq!(
         cut_short,
@@ -334,7 +334,7 @@ fn removing_a_fault_leaves_the_random_streams_of_others_unchanged() {
     };
     let draws = |faults: Vec<Fault>| -> Vec<u64> {
         let mut notes = Notes::of(faults);
-        notes.until(SECOND).rules.iter_mut().map(|rule| rule.chance.number()).collect()
+        notes.until(SECOND).rules.iter_mut().map(|rule| rule.rng.number()).collect()
     };
     let all = draws(vec![loss(10), loss(20), loss(20)]);
     assert_eq!(draws(vec![loss(20), loss(20)]), all[1..]);
@@ -344,12 +344,12 @@ fn removing_a_fault_leaves_the_random_streams_of_others_unchanged() {
 #[test]
 fn hits_are_counted_by_whether_a_lock_is_held_or_awaited() {
     let mut notes = Notes::of(vec![at(SECOND, pause(client(1), FaultDuration::UntilHeal))]);
-    notes.engine.bite(0);
-    notes.engine.things_stand(true, false);
-    notes.engine.bite_often(0, 2);
-    notes.engine.things_stand(true, true);
-    notes.engine.bite_all(&[0]);
-    let bites = &notes.engine.bites()[0];
-    assert_eq!((bites.kind, bites.count), ("pause", 4));
-    assert_eq!((bites.while_held, bites.while_awaited), (3, 1));
+    notes.engine.record_hit(0);
+    notes.engine.set_lock_state(true, false);
+    notes.engine.record_hits(0, 2);
+    notes.engine.set_lock_state(true, true);
+    notes.engine.record_hit_on_all(&[0]);
+    let hits = &notes.engine.hits()[0];
+    assert_eq!((hits.kind, hits.count), ("pause", 4));
+    assert_eq!((hits.while_held, hits.while_awaited), (3, 1));
 }

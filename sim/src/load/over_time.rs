@@ -1,7 +1,7 @@
 //! Per-second load metrics, which show queue growth and recovery that a run-wide mean hides.
 
 use crate::resolution::{rounded, second_of};
-use locklab_core::time::{Time, nanos};
+use locklab_contract::time::{Time, nanos};
 use std::collections::BTreeMap;
 use std::time::Duration;
 

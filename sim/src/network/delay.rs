@@ -1,10 +1,10 @@
 //! Message delay distributions.
 
 use crate::bounds::SIGMA;
-use crate::chance::Chance;
-use crate::text::{duration, parse_duration};
-use locklab_core::text::percent::{self, Percent};
-use locklab_core::time::nanos;
+use crate::rng::SimRng;
+use locklab_contract::text::percent::{self, Percent};
+use locklab_contract::text::{duration, parse_duration};
+use locklab_contract::time::nanos;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fmt;
 use std::time::Duration;
@@ -21,7 +21,7 @@ pub enum Delay {
         /// The mean, before the cap.
         mean: Duration,
         /// The cap on any delay.
-        most: Duration,
+        max: Duration,
     },
     /// Log-normal, which approximates measured networks.
     LogNormal {
@@ -30,7 +30,7 @@ pub enum Delay {
         /// The standard deviation of the logarithm, in percent.
         sigma_percent: u32,
         /// The cap on any delay.
-        most: Duration,
+        max: Duration,
     },
 }
 
@@ -47,30 +47,30 @@ impl Delay {
     pub fn plain(self) -> Duration {
         match self {
             Self::Constant(exactly) => exactly,
-            Self::Uniform(least, _) => least,
-            Self::Exponential { mean, most } => mean.min(most),
-            Self::LogNormal { median, most, .. } => median.min(most),
+            Self::Uniform(min, _) => min,
+            Self::Exponential { mean, max } => mean.min(max),
+            Self::LogNormal { median, max, .. } => median.min(max),
         }
     }
 
     /// Returns the maximum delay.
-    pub fn most(self) -> Duration {
+    pub fn longest(self) -> Duration {
         match self {
             Self::Constant(exactly) => exactly,
-            Self::Uniform(_, most)
-            | Self::Exponential { most, .. }
-            | Self::LogNormal { most, .. } => most,
+            Self::Uniform(_, max) | Self::Exponential { max, .. } | Self::LogNormal { max, .. } => {
+                max
+            }
         }
     }
 
     /// Returns approximately the 99.9th percentile.
     pub fn usual(self) -> Duration {
         match self {
-            Self::Constant(_) | Self::Uniform(..) => self.most(),
-            Self::Exponential { mean, most } => scaled(mean, libm::log(1000.0)).min(most),
-            Self::LogNormal { median, sigma_percent, most } => {
+            Self::Constant(_) | Self::Uniform(..) => self.longest(),
+            Self::Exponential { mean, max } => scaled(mean, libm::log(1000.0)).min(max),
+            Self::LogNormal { median, sigma_percent, max } => {
                 let sigma = as_fraction(sigma_percent);
-                scaled(median, libm::exp(3.09 * sigma)).min(most)
+                scaled(median, libm::exp(3.09 * sigma)).min(max)
             }
         }
     }
@@ -88,10 +88,10 @@ enum Form {
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct UniformForm {
-    #[serde(with = "duration", alias = "min")]
-    least: Duration,
-    #[serde(with = "duration", alias = "max")]
-    most: Duration,
+    #[serde(with = "duration", alias = "least")]
+    min: Duration,
+    #[serde(with = "duration", alias = "most")]
+    max: Duration,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -99,8 +99,8 @@ struct UniformForm {
 struct ExponentialForm {
     #[serde(with = "duration")]
     mean: Duration,
-    #[serde(with = "duration", alias = "max")]
-    most: Duration,
+    #[serde(with = "duration", alias = "most")]
+    max: Duration,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -110,8 +110,8 @@ struct LogNormalForm {
     median: Duration,
     #[serde(with = "percent")]
     sigma_percent: u32,
-    #[serde(with = "duration", alias = "max")]
-    most: Duration,
+    #[serde(with = "duration", alias = "most")]
+    max: Duration,
 }
 
 fn as_fraction(percent: u32) -> f64 {
@@ -122,12 +122,12 @@ impl Serialize for Delay {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         match *self {
             Self::Constant(exactly) => duration::serialize(&exactly, to),
-            Self::Uniform(least, most) => Form::Uniform(UniformForm { least, most }).serialize(to),
-            Self::Exponential { mean, most } => {
-                Form::Exponential(ExponentialForm { mean, most }).serialize(to)
+            Self::Uniform(min, max) => Form::Uniform(UniformForm { min, max }).serialize(to),
+            Self::Exponential { mean, max } => {
+                Form::Exponential(ExponentialForm { mean, max }).serialize(to)
             }
-            Self::LogNormal { median, sigma_percent, most } => {
-                Form::LogNormal(LogNormalForm { median, sigma_percent, most }).serialize(to)
+            Self::LogNormal { median, sigma_percent, max } => {
+                Form::LogNormal(LogNormalForm { median, sigma_percent, max }).serialize(to)
             }
         }
     }
@@ -153,16 +153,16 @@ impl<'de> Deserialize<'de> for Delay {
             fn visit_map<A: serde::de::MapAccess<'de>>(self, map: A) -> Result<Delay, A::Error> {
                 let form = Form::deserialize(serde::de::value::MapAccessDeserializer::new(map))?;
                 let delay = match form {
-                    Form::Uniform(form) => Delay::Uniform(form.least, form.most),
-                    Form::Exponential(ExponentialForm { mean, most }) => {
-                        Delay::Exponential { mean, most }
+                    Form::Uniform(form) => Delay::Uniform(form.min, form.max),
+                    Form::Exponential(ExponentialForm { mean, max }) => {
+                        Delay::Exponential { mean, max }
                     }
-                    Form::LogNormal(LogNormalForm { median, sigma_percent, most }) => {
-                        Delay::LogNormal { median, sigma_percent, most }
+                    Form::LogNormal(LogNormalForm { median, sigma_percent, max }) => {
+                        Delay::LogNormal { median, sigma_percent, max }
                     }
                 };
                 match delay {
-                    Delay::Uniform(least, most) if least > most => {
+                    Delay::Uniform(min, max) if min > max => {
                         Err(serde::de::Error::custom("`min` is greater than `max`"))
                     }
                     Delay::LogNormal { sigma_percent, .. } => {
@@ -183,29 +183,29 @@ impl Delay {
     ///
     /// The logarithm and the exponential come from `libm`, so that all platforms agree exactly.
     #[inline(always)]
-    pub fn sample(&self, chance: &mut Chance) -> Duration {
+    pub(crate) fn sample(&self, rng: &mut SimRng) -> Duration {
         match *self {
-            Self::Uniform(least, most) => chance.duration(least, most),
-            _ => self.sample_any(chance),
+            Self::Uniform(min, max) => rng.duration(min, max),
+            _ => self.sample_any(rng),
         }
     }
 
     /// The general case of `sample`. It is not inlined, so that the common case stays small.
     #[inline(never)]
-    fn sample_any(&self, chance: &mut Chance) -> Duration {
+    fn sample_any(&self, rng: &mut SimRng) -> Duration {
         match *self {
             Self::Constant(exactly) => exactly,
-            Self::Uniform(least, most) => chance.duration(least, most),
-            Self::Exponential { mean, most } => {
-                let factor = -libm::log(chance.unit());
-                scaled(mean, factor).min(most)
+            Self::Uniform(min, max) => rng.duration(min, max),
+            Self::Exponential { mean, max } => {
+                let factor = -libm::log(rng.unit());
+                scaled(mean, factor).min(max)
             }
-            Self::LogNormal { median, sigma_percent, most } => {
+            Self::LogNormal { median, sigma_percent, max } => {
                 // Box and Muller 1958.
-                let radius = libm::sqrt(-2.0 * libm::log(chance.unit()));
-                let normal = radius * libm::cos(2.0 * std::f64::consts::PI * chance.unit());
+                let radius = libm::sqrt(-2.0 * libm::log(rng.unit()));
+                let normal = radius * libm::cos(2.0 * std::f64::consts::PI * rng.unit());
                 let sigma = as_fraction(sigma_percent);
-                scaled(median, libm::exp(sigma * normal)).min(most)
+                scaled(median, libm::exp(sigma * normal)).min(max)
             }
         }
     }
@@ -220,21 +220,21 @@ mod tests {
     use super::*;
 
     fn median_of(delay: Delay) -> Duration {
-        let mut chance = Chance::new(1, &"test");
-        let mut drawn: Vec<Duration> = (0..10_001).map(|_| delay.sample(&mut chance)).collect();
+        let mut rng = SimRng::new(1, &"test");
+        let mut drawn: Vec<Duration> = (0..10_001).map(|_| delay.sample(&mut rng)).collect();
         drawn.sort_unstable();
-        assert!(*drawn.last().expect("some") <= delay.most());
+        assert!(*drawn.last().expect("some") <= delay.longest());
         drawn[5000]
     }
 
     #[test]
     fn one_delay_in_a_thousand_exceeds_the_usual_bound() {
         let ms = Duration::from_millis;
-        let most = ms(10_000);
-        let log_normal = Delay::LogNormal { median: ms(10), sigma_percent: 80, most };
-        for delay in [Delay::Exponential { mean: ms(10), most }, log_normal] {
-            let mut chance = Chance::new(1, &"test");
-            let late = (0..100_000).filter(|_| delay.sample(&mut chance) > delay.usual()).count();
+        let max = ms(10_000);
+        let log_normal = Delay::LogNormal { median: ms(10), sigma_percent: 80, max };
+        for delay in [Delay::Exponential { mean: ms(10), max }, log_normal] {
+            let mut rng = SimRng::new(1, &"test");
+            let late = (0..100_000).filter(|_| delay.sample(&mut rng) > delay.usual()).count();
             assert!((60..140).contains(&late), "{delay:?}: {late}");
         }
         assert_eq!(Delay::Uniform(ms(1), ms(4)).usual(), ms(4));
@@ -246,10 +246,10 @@ mod tests {
         assert_eq!(median_of(Delay::Constant(ms(5))), ms(5));
         let uniform = median_of(Delay::Uniform(ms(2), ms(4)));
         assert!((ms(2) + ms(1)).abs_diff(uniform) < ms(1) / 10, "{uniform:?}");
-        let exponential = median_of(Delay::Exponential { mean: ms(10), most: ms(50) });
+        let exponential = median_of(Delay::Exponential { mean: ms(10), max: ms(50) });
         assert!(Duration::from_micros(6931).abs_diff(exponential) < ms(1) / 2, "{exponential:?}");
         let log_normal =
-            median_of(Delay::LogNormal { median: ms(10), sigma_percent: 80, most: ms(60) });
+            median_of(Delay::LogNormal { median: ms(10), sigma_percent: 80, max: ms(60) });
         assert!(ms(10).abs_diff(log_normal) < ms(1) / 2, "{log_normal:?}");
     }
 }

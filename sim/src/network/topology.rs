@@ -9,8 +9,8 @@
 
 use super::Delay;
 use crate::names;
-use crate::text::duration;
-use locklab_core::id::NodeId;
+use locklab_contract::id::NodeId;
+use locklab_contract::text::duration;
 use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -55,10 +55,10 @@ type Figures = &'static [(&'static str, &'static str, u64)];
 
 impl KnownTopology {
     /// All named topologies.
-    pub const ALL: [Self; 3] = [Self::OneZone, Self::ThreeZones, Self::ThreeContinents];
+    pub(crate) const ALL: [Self; 3] = [Self::OneZone, Self::ThreeZones, Self::ThreeContinents];
 
     /// Returns its name in scenario files.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::OneZone => "one-zone",
             Self::ThreeZones => "three-zones",
@@ -108,7 +108,7 @@ impl RoundTrips {
     }
 
     /// Returns the names of the locations, in order.
-    pub fn places(&self) -> Vec<&str> {
+    pub(crate) fn places(&self) -> Vec<&str> {
         let places: BTreeSet<&str> = match self {
             Self::Known(known) => {
                 known.figures().iter().flat_map(|(one, two, _)| [*one, *two]).collect()
@@ -122,19 +122,66 @@ impl RoundTrips {
     }
 }
 
+/// A reason why nodes cannot be placed.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum TopologyError {
+    /// No built-in topology has this name.
+    #[error("{}", names::unknown("topology", .0, KnownTopology::ALL.map(KnownTopology::name)))]
+    UnknownTopology(String),
+    /// A location is unknown.
+    #[error("{}", names::unknown("place", .place, .known.iter().map(String::as_str)))]
+    UnknownPlace {
+        /// The location.
+        place: String,
+        /// The locations that can be used.
+        known: Vec<String>,
+    },
+    /// A location belongs to another built-in topology than the rest.
+    #[error(
+        "`{place}` cannot be combined with the other places, which belong to a different \
+         topology; use one of: {}",
+        .known.join(", ")
+    )]
+    OtherTopology {
+        /// The location.
+        place: String,
+        /// The locations that can be used.
+        known: Vec<String>,
+    },
+    /// The servers or the clients have no location.
+    #[error("`servers` and `clients` each need at least one location")]
+    NoLocation,
+    /// The round-trip time between two locations is missing.
+    #[error("`round_trips` has no entry for `{0}` and `{1}`")]
+    NoRoute(String, String),
+}
+
+impl TopologyError {
+    fn unknown_place<'a>(place: &str, known: impl IntoIterator<Item = &'a str>) -> Self {
+        let known = known.into_iter().map(str::to_owned).collect();
+        Self::UnknownPlace { place: place.to_owned(), known }
+    }
+}
+
 impl Topology {
+    /// Returns the regions in which it places nodes.
+    pub fn regions(&self) -> BTreeSet<&str> {
+        let all = self.servers.iter().chain(&self.clients).chain([&self.storage]);
+        all.map(String::as_str).collect()
+    }
+
     /// Returns the named topology that contains this location, with all nodes in its first
     /// location.
     ///
     /// # Errors
     ///
     /// Fails with a suggestion if no topology contains the location.
-    pub fn with_place(place: &str) -> Result<Self, String> {
+    pub fn with_place(place: &str) -> Result<Self, TopologyError> {
         let has = |known: &KnownTopology| known.figures().iter().any(|(from, ..)| *from == place);
         let all = KnownTopology::ALL.into_iter();
         let known = all.clone().find(has).ok_or_else(|| {
             let places = all.flat_map(|known| known.figures()).map(|(from, ..)| *from);
-            names::unknown("place", place, places.collect::<BTreeSet<&str>>())
+            TopologyError::unknown_place(place, places.collect::<BTreeSet<&str>>())
         })?;
         let first = known.figures()[0].0.to_owned();
         Ok(Self {
@@ -150,7 +197,7 @@ impl Topology {
     /// # Errors
     ///
     /// Fails if the location is unknown or has no route to the other nodes.
-    pub fn with_clients_in(self, place: &str) -> Result<Self, String> {
+    pub fn with_clients_in(self, place: &str) -> Result<Self, TopologyError> {
         Self { clients: vec![place.to_owned()], ..self }.check()
     }
 
@@ -159,7 +206,7 @@ impl Topology {
     /// # Errors
     ///
     /// As [`with_clients_in`](Self::with_clients_in).
-    pub fn with_servers_in(self, places: &[String]) -> Result<Self, String> {
+    pub fn with_servers_in(self, places: &[String]) -> Result<Self, TopologyError> {
         Self { servers: places.to_vec(), ..self }.check()
     }
 
@@ -178,7 +225,7 @@ impl Topology {
     /// # Panics
     ///
     /// Panics if the pair has no round-trip time. A topology that was read from a file is complete.
-    pub fn delay(&self, from: &str, to: &str) -> Delay {
+    pub(crate) fn delay(&self, from: &str, to: &str) -> Delay {
         let round_trip = self.round_trips.between(from, to);
         let round_trip = round_trip.unwrap_or_else(|| panic!("no route from `{from}` to `{to}`"));
         Delay::Uniform(round_trip * 19 / 40, round_trip * 21 / 40)
@@ -195,10 +242,10 @@ impl Topology {
         pairs.map(|(from, to)| self.delay(from, to))
     }
 
-    /// Validates the topology. The error names the missing location or round-trip time.
-    fn check(self) -> Result<Self, String> {
+    /// Checks that all locations and round-trip times are known.
+    fn check(self) -> Result<Self, TopologyError> {
         if self.servers.is_empty() || self.clients.is_empty() {
-            return Err("`servers` and `clients` each need at least one location".to_owned());
+            return Err(TopologyError::NoLocation);
         }
         let places = self.round_trips.places();
         let used: BTreeSet<&String> =
@@ -207,19 +254,18 @@ impl Topology {
             if !places.contains(&place.as_str()) {
                 let is_built_in = matches!(self.round_trips, RoundTrips::Known(_));
                 return Err(match is_built_in && Self::with_place(place).is_ok() {
-                    true => format!(
-                        "`{place}` cannot be combined with the other places, which belong to a \
-                         different topology; use one of: {}",
-                        places.join(", ")
-                    ),
-                    false => names::unknown("place", place, places.iter().copied()),
+                    true => TopologyError::OtherTopology {
+                        place: (*place).clone(),
+                        known: places.iter().map(|it| (*it).to_owned()).collect(),
+                    },
+                    false => TopologyError::unknown_place(place, places.iter().copied()),
                 });
             }
         }
         for one in &used {
             for other in &used {
                 if self.round_trips.between(one, other).is_none() {
-                    return Err(format!("`round_trips` has no entry for `{one}` and `{other}`"));
+                    return Err(TopologyError::NoRoute((*one).clone(), (*other).clone()));
                 }
             }
         }
@@ -277,14 +323,13 @@ impl<'de> Deserialize<'de> for RoundTripsForm {
 struct Time(#[serde(with = "duration")] Duration);
 
 impl TryFrom<Form> for Topology {
-    type Error = String;
+    type Error = TopologyError;
 
-    fn try_from(form: Form) -> Result<Self, String> {
+    fn try_from(form: Form) -> Result<Self, TopologyError> {
         let round_trips = match form.round_trips {
             RoundTripsForm::Known(name) => {
                 let found = KnownTopology::ALL.into_iter().find(|known| known.name() == name);
-                let all = KnownTopology::ALL.into_iter().map(KnownTopology::name);
-                RoundTrips::Known(found.ok_or_else(|| names::unknown("topology", &name, all))?)
+                RoundTrips::Known(found.ok_or(TopologyError::UnknownTopology(name))?)
             }
             RoundTripsForm::Own(times) => RoundTrips::Own(
                 times
@@ -319,7 +364,7 @@ impl From<Topology> for Form {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use locklab_core::id::{ClientId, ServerId};
+    use locklab_contract::id::{ClientId, ServerId};
 
     fn read(text: &str) -> Result<Topology, String> {
         toml::from_str(text).map_err(|error| error.message().to_owned())
@@ -340,7 +385,7 @@ mod tests {
             topology.delay("america", "europe"),
             Delay::Uniform(ms(75) * 19 / 40, ms(75) * 21 / 40)
         );
-        assert_eq!(topology.delays().map(Delay::most).max(), Some(ms(243) * 21 / 40));
+        assert_eq!(topology.delays().map(Delay::longest).max(), Some(ms(243) * 21 / 40));
     }
 
     #[test]

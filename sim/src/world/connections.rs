@@ -1,7 +1,7 @@
-//! Keeps the messages of a [connection](locklab_core::contract::Protocol::connection) in order.
+//! Keeps the messages of a [connection](locklab_contract::contract::Protocol::connection) in order.
 
 use crate::node_set::NodeSet;
-use locklab_core::time::Time;
+use locklab_contract::time::Time;
 use std::collections::BTreeMap;
 
 /// The sender's slot, the receiver's slot, and the protocol's number for the connection.

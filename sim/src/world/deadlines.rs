@@ -11,14 +11,14 @@
 //! fault of its own has affected.
 
 use super::World;
-use locklab_core::contract::{
+use locklab_contract::contract::{
     Assumption, Clock, Event, Guarantee, LeaseEvent, Promise, SessionEvent,
 };
-use locklab_core::id::NodeId;
+use locklab_contract::id::NodeId;
+use locklab_contract::system::{AnySystem, Isolation};
+use locklab_contract::time::Time;
 use locklab_core::panics;
 use locklab_core::spec::Verdict;
-use locklab_core::system::{AnySystem, Isolation};
-use locklab_core::time::Time;
 use std::time::Duration;
 
 /// After this many checks in a run, only late messages trigger one.

@@ -1,17 +1,17 @@
 //! Computes the [abstract states](crate::explore) of a run, and adds the faults of its director.
 
 use super::{Next, World};
-use crate::chance::Chance;
 use crate::explore::{Director, Exploration, Explored, NodeMemory, Opening, VisitLog, had_effect};
 use crate::fault::Fault;
 use crate::fault_engine::ScheduledAction;
 use crate::queue::ArrivalOrder;
+use crate::rng::SimRng;
 use crate::runtime::Follower;
 use crate::survey::{Shape, Step, Surveyor};
-use locklab_core::contract::Role;
-use locklab_core::id::{ClientId, LockId, NodeId, Owner, ServerId};
-use locklab_core::stable_hash::StableHasher;
-use locklab_core::time::Time;
+use locklab_contract::contract::Role;
+use locklab_contract::id::{ClientId, LockId, NodeId, Owner, ServerId};
+use locklab_contract::stable_hash::StableHasher;
+use locklab_contract::time::Time;
 use std::fmt::Write;
 use std::hash::Hasher;
 use std::sync::Arc;
@@ -49,8 +49,8 @@ impl World {
         if let Some(from) = from {
             let heal = Time::ZERO + self.plan.heal_at;
             let mut surveyor = Surveyor::new(from..heal, self.servers, self.seed);
-            let chance = Chance::new(self.seed, &("visits", from.0, &self.plan.faults));
-            let log = VisitLog::new(self.nodes.len(), archive, eagerness, chance);
+            let rng = SimRng::new(self.seed, &("visits", from.0, &self.plan.faults));
+            let log = VisitLog::new(self.nodes.len(), archive, eagerness, rng);
             let mut places = Vec::from_iter((0..MAX_ADDED * 2).map(|_| self.queue.take_place()));
             places.reverse();
             surveyor.explorer = Some(Explorer { log, director, rests_until: from, places });
@@ -62,14 +62,14 @@ impl World {
         let planned = self.plan.faults.len();
         let spent = self.run_until(&mut follower);
 
-        let mut bites = self.faults.bites();
-        let added = self.plan.faults[planned..].iter().cloned().zip(bites.split_off(planned));
-        let (added, felt): (_, Vec<_>) = added.filter(|(_, bites)| had_effect(bites)).unzip();
-        bites.extend(felt);
+        let mut hits = self.faults.hits();
+        let added = self.plan.faults[planned..].iter().cloned().zip(hits.split_off(planned));
+        let (added, felt): (_, Vec<_>) = added.filter(|(_, hits)| had_effect(hits)).unzip();
+        hits.extend(felt);
         let explorer = self.surveyor.take().and_then(|surveyor| surveyor.explorer);
         let visits = explorer.map(|it| it.log.finish(self.steps)).unwrap_or_default();
         let events = self.events.take().unwrap_or_default();
-        Explored { outcome: self.conclude(spent, bites).0, added, visits, events }
+        Explored { outcome: self.conclude(spent, hits).0, added, visits, events }
     }
 
     /// Ends the run if it has [recovered](Exploration::recovers_after), or checks again later.

@@ -2,17 +2,18 @@
 
 use super::node::Busy;
 use super::{Next, World};
-use crate::fault::{DiskLoss, FaultSpec, NodeFault, PartitionShape, Targets};
-use crate::fault::{FaultAction, LinkFault, LinkSelector};
+use crate::fault::{
+    DiskLoss, FaultAction, FaultSpec, LinkFault, LinkSelector, NodeFault, PartitionShape, Targets,
+};
 use crate::fault_engine::{self, Engine, Host, ScheduledAction};
 use crate::links::LinkRule;
 use crate::node_set::NodeSet;
 use crate::outcome::TraceEvent;
 use crate::target::Target;
-use crate::text::SignedDuration;
-use locklab_core::contract::{Clock, Event, HostEvent, LeaseEvent, OperatorAct, Trigger};
-use locklab_core::id::NodeId;
-use locklab_core::time::Time;
+use locklab_contract::contract::{Clock, Event, HostEvent, LeaseEvent, OperatorAct, Trigger};
+use locklab_contract::id::NodeId;
+use locklab_contract::text::SignedDuration;
+use locklab_contract::time::Time;
 use std::cmp::Reverse;
 use std::convert::Infallible;
 
@@ -98,7 +99,7 @@ impl World {
                 closed = self.system.closed_connections(id);
             }
             self.system.crash(id);
-            self.faults.bite(fault);
+            self.faults.record_hit(fault);
         }
         self.nodes[slot].has_power &= disk == DiskLoss::Kept;
         self.nodes[slot].has_unsynced_writes &= disk == DiskLoss::Kept;
@@ -125,8 +126,8 @@ impl World {
 
     /// Counts each timer whose due time changed as an effect of the fault.
     fn clocks_changed(&mut self, slot: usize, fault: usize, what: NodeFault) {
-        let bites = self.rearm(slot, what.changes_pace_of());
-        self.faults.bite_often(fault, bites);
+        let hits = self.rearm(slot, what.changes_pace_of());
+        self.faults.record_hits(fault, hits);
     }
 }
 
@@ -164,11 +165,11 @@ impl Host for World {
     fn begins(&mut self, fault: usize, touched: &NodeSet) {
         let plan = self.plan.clone();
         let kind = &plan.faults[fault].kind;
-        self.observer.watched.struck(kind.name(), self.observer.standing());
+        self.observer.watched.injected(kind.name(), self.observer.standing());
         let nodes = touched.slots().map(|slot| self.nodes[slot].id).collect();
         if self.observer.is_tracing() {
             let what = self.describe_fault(kind);
-            self.trace(|| TraceEvent::FaultBegins { fault, nodes, what });
+            self.trace(|| TraceEvent::FaultBegins { fault, nodes, what, is_panic: false });
         }
     }
 
@@ -226,7 +227,7 @@ impl Host for World {
                     self.observe(slot, Event::Host(HostEvent::Paused));
                 }
                 // The remaining effects of the interrupted step.
-                self.faults.bite_often(fault, withheld);
+                self.faults.record_hits(fault, withheld);
             }
             NodeFault::Crashed(disk) => self.crash(slot, fault, disk),
             NodeFault::ClockRate(percent) => {
@@ -246,7 +247,7 @@ impl Host for World {
                     // The operator is local to the servers, so link faults do not apply.
                     if let Some(to) = self.slot(to) {
                         self.dispatch(slot, to, body, now);
-                        self.faults.bite(fault);
+                        self.faults.record_hit(fault);
                     } else {
                         self.system.discard_message(body);
                     }
@@ -309,7 +310,7 @@ impl Host for World {
 
     fn set_clock(&mut self, slot: usize, fault: usize, by: SignedDuration) {
         self.nodes[slot].clocks.jump(self.now, by);
-        let bites = self.rearm(slot, &[Clock::Wall]);
-        self.faults.bite_often(fault, bites);
+        let hits = self.rearm(slot, &[Clock::Wall]);
+        self.faults.record_hits(fault, hits);
     }
 }

@@ -5,7 +5,7 @@
 //! may also do. Group commit therefore affects timing only. To test a power failure between a write
 //! and its sync, disable it.
 
-use locklab_core::time::Time;
+use locklab_contract::time::Time;
 use std::time::Duration;
 
 /// The most recent sync that a server has requested.

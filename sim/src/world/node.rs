@@ -2,13 +2,15 @@
 
 use super::group_commit::LastSync;
 use super::timers::Timers;
-use crate::chance::Chance;
 use crate::clock::Clocks;
 use crate::fault::NodeFaults;
-use locklab_core::contract::Clock;
-use locklab_core::id::{Incarnation, NodeId};
-use locklab_core::system::{AnySystem, MessageHandle, PendingEffect, PendingEffects, TimerHandle};
-use locklab_core::time::Time;
+use crate::rng::SimRng;
+use locklab_contract::contract::Clock;
+use locklab_contract::id::{Incarnation, NodeId};
+use locklab_contract::system::{
+    AnySystem, MessageHandle, PendingEffect, PendingEffects, TimerHandle,
+};
+use locklab_contract::time::Time;
 use std::collections::VecDeque;
 
 /// A step's request for a clock reading or a random value.
@@ -80,10 +82,10 @@ pub(super) struct NodeState {
     /// The number of withheld messages that still go before the next withheld timer, once that is
     /// decided.
     pub(super) messages_ahead: Option<u32>,
-    pub(super) network_chance: Chance,
-    pub(super) timer_chance: Chance,
-    pub(super) work_chance: Chance,
-    pub(super) order_chance: Chance,
+    pub(super) network_rng: SimRng,
+    pub(super) timer_chance: SimRng,
+    pub(super) work_chance: SimRng,
+    pub(super) order_chance: SimRng,
 }
 
 impl NodeState {
@@ -108,10 +110,10 @@ impl NodeState {
             withheld_timers: VecDeque::new(),
             withheld_messages: VecDeque::new(),
             messages_ahead: None,
-            network_chance: Chance::new(seed, &("network", id)),
-            timer_chance: Chance::new(seed, &("timers", id)),
-            work_chance: Chance::new(seed, &("work", id)),
-            order_chance: Chance::new(seed, &("order after a pause", id)),
+            network_rng: SimRng::new(seed, &("network", id)),
+            timer_chance: SimRng::new(seed, &("timers", id)),
+            work_chance: SimRng::new(seed, &("work", id)),
+            order_chance: SimRng::new(seed, &("order after a pause", id)),
         }
     }
 

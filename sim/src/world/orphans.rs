@@ -4,9 +4,9 @@
 //! crashes.
 
 use super::World;
-use locklab_core::contract::OperatorAct;
-use locklab_core::id::{LockId, NodeId, Owner};
-use locklab_core::system::MessageHandle;
+use locklab_contract::contract::OperatorAct;
+use locklab_contract::id::{LockId, NodeId, Owner};
+use locklab_contract::system::MessageHandle;
 
 /// The locks that a client held when it crashed.
 pub(super) struct Orphans {

@@ -7,10 +7,10 @@
 
 use super::{Next, World};
 use crate::fault::DiskLoss;
-use crate::outcome::{Bites, RunOutcome, TraceEvent};
+use crate::outcome::{Hits, RunOutcome, TraceEvent};
 use crate::schedule::Schedule;
-use locklab_core::contract::Guarantee;
-use locklab_core::id::NodeId;
+use locklab_contract::contract::Guarantee;
+use locklab_contract::id::NodeId;
 use locklab_core::panics::Panic;
 use locklab_core::spec::Verdict;
 use std::time::Duration;
@@ -53,7 +53,7 @@ impl World {
             return;
         };
         let what = format!("{reason} (this counts as a crash, because synced data was lost)");
-        self.trace(|| TraceEvent::FaultBegins { fault, nodes: vec![id], what });
+        self.trace(|| TraceEvent::FaultBegins { fault, nodes: vec![id], what, is_panic: true });
         self.crash(slot, fault, DiskLoss::Kept);
         self.queue.push(self.after(RESTART_DELAY), Next::Restart { slot, fault });
     }
@@ -68,11 +68,11 @@ impl World {
     }
 
     /// Concludes a run that a panic has ended.
-    pub(super) fn fail(self, reason: String, bites: Vec<Bites>) -> (RunOutcome, Schedule) {
+    pub(super) fn fail(self, reason: String, hits: Vec<Hits>) -> (RunOutcome, Schedule) {
         let now = self.now;
         let (mut outcome, schedule) =
-            self.give_up(&format!("a panic ended the run at {now}"), bites);
-        outcome.verdicts.insert(Guarantee::Agreement, Verdict::broken(now, reason));
+            self.give_up(&format!("a panic ended the run at {now}"), hits);
+        outcome.verdicts.insert(Guarantee::Agreement, Verdict::panicked(now, reason));
         (outcome, schedule)
     }
 }

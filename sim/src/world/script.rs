@@ -10,10 +10,10 @@ use crate::links::LinkQuality;
 use crate::network::Delay;
 use crate::outcome::Fate;
 use crate::schedule::Schedule;
-use locklab_core::contract::Span;
-use locklab_core::id::NodeId;
-use locklab_core::text::percent::Percent;
-use locklab_core::time::nanos;
+use locklab_contract::contract::Span;
+use locklab_contract::id::NodeId;
+use locklab_contract::text::percent::Percent;
+use locklab_contract::time::nanos;
 use std::time::Duration;
 
 /// A schedule that is being recorded or replayed.
@@ -151,15 +151,15 @@ impl World {
     /// Returns how many of the waiting messages a node handles before its next due timer.
     pub(super) fn messages_ahead(&mut self, slot: usize, waiting: usize) -> u32 {
         let waiting = u32::try_from(waiting).unwrap_or(u32::MAX);
-        let (order, chance) = (self.plan.after_pause, &mut self.nodes[slot].order_chance);
+        let (order, rng) = (self.plan.after_pause, &mut self.nodes[slot].order_chance);
         let Some(script) = self.script.as_mut().filter(|_| order == AfterPause::AnyOrder) else {
-            return order.messages_before_timer(waiting, chance);
+            return order.messages_before_timer(waiting, rng);
         };
         let key = script.order(slot);
         if script.plays {
             return script.schedule.ahead.get(&key).copied().unwrap_or(0).min(waiting);
         }
-        let ahead = order.messages_before_timer(waiting, chance);
+        let ahead = order.messages_before_timer(waiting, rng);
         if ahead > 0 {
             script.schedule.ahead.insert(key, ahead);
         }
@@ -173,13 +173,13 @@ impl World {
             return exactly;
         }
         let Some(script) = &mut self.script else {
-            return time.sample(&mut self.stations[slot].chance);
+            return time.sample(&mut self.stations[slot].rng);
         };
         let key = script.service(slot);
         if script.plays {
             return script.schedule.services.get(&key).copied().unwrap_or(time.plain());
         }
-        let takes = time.sample(&mut self.stations[slot].chance);
+        let takes = time.sample(&mut self.stations[slot].rng);
         script.schedule.services.insert(key, takes);
         takes
     }
@@ -200,7 +200,7 @@ impl World {
                 continue;
             }
             let decides = !is_listed;
-            let bites = match rule.policy {
+            let hits = match rule.policy {
                 LinkFault::Cut => {
                     cut = true;
                     true
@@ -227,11 +227,11 @@ impl World {
                 }
                 // Count the message as reordered if it arrives later than the link's maximum delay.
                 LinkFault::Reorder { .. } => {
-                    arrives.first().is_some_and(|first| *first > quality.delay.most())
+                    arrives.first().is_some_and(|first| *first > quality.delay.longest())
                 }
             };
-            if bites {
-                self.faults.bite(rule.fault);
+            if hits {
+                self.faults.record_hit(rule.fault);
             }
         }
         match arrives.as_slice() {

@@ -4,9 +4,9 @@ use super::script::Fates;
 use super::{Next, World};
 use crate::node_set::NodeSet;
 use crate::outcome::{Fate, TraceEvent};
-use locklab_core::id::NodeId;
-use locklab_core::system::MessageHandle;
-use locklab_core::time::Time;
+use locklab_contract::id::NodeId;
+use locklab_contract::system::MessageHandle;
+use locklab_contract::time::Time;
 
 impl World {
     /// Hands a message to the network.
@@ -86,7 +86,7 @@ impl World {
         if losses.peek().is_none() || !self.system.is_renewal(body) {
             return false;
         }
-        losses.for_each(|fault| self.faults.bite(fault));
+        losses.for_each(|fault| self.faults.record_hit(fault));
         true
     }
 
@@ -94,8 +94,8 @@ impl World {
     #[inline(always)]
     pub(super) fn drawn_fate(&mut self, from: usize, to: usize) -> Fates {
         let faults = &mut self.faults;
-        let chance = &mut self.nodes[from].network_chance;
-        self.links.fate(from, to, chance, |fault| faults.bite(fault))
+        let rng = &mut self.nodes[from].network_rng;
+        self.links.fate(from, to, rng, |fault| faults.record_hit(fault))
     }
 
     /// Drops the messages that are in flight on links that have just been cut.
@@ -112,6 +112,6 @@ impl World {
                 hits += 1;
             }
         }
-        self.faults.bite_often(fault, hits);
+        self.faults.record_hits(fault, hits);
     }
 }

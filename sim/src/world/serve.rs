@@ -4,9 +4,9 @@ use super::World;
 use crate::load::{ServerLoad, Station};
 use crate::network::Delay;
 use crate::plan::Plan;
-use locklab_core::id::NodeId;
-use locklab_core::system::HostInput;
-use locklab_core::time::Time;
+use locklab_contract::id::NodeId;
+use locklab_contract::system::HostInput;
+use locklab_contract::time::Time;
 use std::time::Duration;
 
 /// Returns a load tracker for each server, or none if the plan has no service time.

@@ -7,11 +7,11 @@ use crate::outcome::TraceEvent;
 use crate::owners::OwnerTracker;
 use crate::queue::Queue;
 use crate::stop::runs_are_stopped;
-use locklab_core::contract::{Clock, Event, HostEvent, TimerExpiry};
-use locklab_core::id::{Incarnation, NodeId};
+use locklab_contract::contract::{Clock, Event, HostEvent, TimerExpiry};
+use locklab_contract::id::{Incarnation, NodeId};
+use locklab_contract::system::{HostInput, MessageHandle, PendingEffect, TimerHandle};
+use locklab_contract::time::Time;
 use locklab_core::panics;
-use locklab_core::system::{HostInput, MessageHandle, PendingEffect, TimerHandle};
-use locklab_core::time::Time;
 use std::time::Duration;
 
 impl World {
@@ -51,7 +51,7 @@ impl World {
             return self.refuse(from, to, body);
         }
         if node.is_blocked() {
-            self.faults.bite_all(&node.faults.paused);
+            self.faults.record_hit_on_all(&node.faults.paused);
             let arrived = self.now;
             self.measure_queue(to);
             let message = WithheldMessage { from, body, sent, arrived };
@@ -98,7 +98,7 @@ impl World {
             return;
         }
         if node.is_blocked() {
-            self.faults.bite_all(&node.faults.paused);
+            self.faults.record_hit_on_all(&node.faults.paused);
             node.withheld_timers.push_back((timer, generation));
             return;
         }
@@ -154,7 +154,7 @@ impl World {
         }
         if let Some(longest) = node.faults.step_time() {
             for (fault, _) in &node.faults.slow {
-                self.faults.bite(*fault);
+                self.faults.record_hit(*fault);
             }
             self.busy_for(slot, longest + service, Busy::SlowStep);
         } else if !service.is_zero() {
@@ -256,7 +256,7 @@ impl World {
         let node = &mut self.nodes[slot];
         match question {
             Question::Clock(clock) => {
-                node.faults.feel_clock(clock, true, |fault| self.faults.bite(fault));
+                node.faults.feel_clock(clock, true, |fault| self.faults.record_hit(fault));
                 HostInput::Clock(clock, node.clocks.read(clock, self.now))
             }
             Question::Draw(choices) => HostInput::Drawn(self.draw(slot, choices)),
@@ -306,7 +306,7 @@ impl World {
         };
         let node = &mut self.nodes[slot];
         let exact = matches!(when, TimerExpiry::At(_));
-        node.faults.feel_clock(clock, exact, |fault| self.faults.bite(fault));
+        node.faults.feel_clock(clock, exact, |fault| self.faults.record_hit(fault));
         self.generations += 1;
         let generation = self.generations;
         let due = node.clocks.due(clock, deadline).map(|due| due.max(self.now));
@@ -358,7 +358,7 @@ impl World {
     fn use_disk(&mut self, slot: usize, effect: PendingEffect) {
         let node = &mut self.nodes[slot];
         if !node.faults.stalled.is_empty() && self.system.uses_disk(node.id) {
-            self.faults.bite_all(&node.faults.stalled);
+            self.faults.record_hit_on_all(&node.faults.stalled);
             node.pending.effects.push_front(effect);
             node.busy = Some(Busy::StalledDisk);
             return;
@@ -388,7 +388,7 @@ impl World {
                     node.has_unsynced_writes = false;
                     self.system.sync(id);
                 } else {
-                    self.faults.bite_all(&node.faults.lying);
+                    self.faults.record_hit_on_all(&node.faults.lying);
                 }
             }
         }
@@ -400,11 +400,11 @@ impl World {
             self.observe(slot, event);
             return;
         };
-        self.owners.tells(Some(lease));
+        self.owners.set_reported(Some(lease));
         self.observe(slot, event);
-        self.owners.tells(None);
+        self.owners.set_reported(None);
         let is_pending = will_report(&self.nodes[..self.servers]);
-        for event in self.owners.hear(&*self.system, lease, is_pending) {
+        for event in self.owners.on_lease_event(&*self.system, lease, is_pending) {
             self.observe(slot, event);
         }
     }

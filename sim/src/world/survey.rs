@@ -3,11 +3,11 @@
 use super::World;
 use crate::runtime::Follower;
 use crate::survey::{Shape, Step, Survey, Surveyor};
-use locklab_core::contract::{Event, Role};
-use locklab_core::id::{NodeId, ServerId};
-use locklab_core::stable_hash::StableHasher;
-use locklab_core::system::{HostInput, PendingEffect};
-use locklab_core::time::Time;
+use locklab_contract::contract::{Event, Role};
+use locklab_contract::id::{NodeId, ServerId};
+use locklab_contract::stable_hash::StableHasher;
+use locklab_contract::system::{HostInput, PendingEffect};
+use locklab_contract::time::Time;
 use std::fmt::Write;
 use std::hash::{Hash, Hasher};
 use std::mem::discriminant;

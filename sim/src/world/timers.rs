@@ -1,9 +1,9 @@
 //! A node's active timers, by handle.
 
 use crate::queue::ArrivalOrder;
-use locklab_core::contract::{Clock, Reading};
-use locklab_core::system::TimerHandle;
-use locklab_core::time::Time;
+use locklab_contract::contract::{Clock, Reading};
+use locklab_contract::system::TimerHandle;
+use locklab_contract::time::Time;
 
 /// The number of handles that a node may use before any are reclaimed.
 const FEW_HANDLES: usize = 64;

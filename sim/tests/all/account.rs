@@ -2,8 +2,8 @@
 //! while the server that expired it is waiting for its disk, or if ownership is undefined at that
 //! time.
 
-use locklab_protocols::contract::{Disk, Event};
-use locklab_protocols::prelude::*;
+use locklab_contract::contract::{Disk, Event};
+use locklab_contract::prelude::*;
 use locklab_sim::fault::{Crash, DiskLoss, Fault, FaultDuration, FaultSpec, StrikeTime, Target};
 use locklab_sim::outcome::TraceEvent;
 use locklab_sim::{Plan, Recording, run};

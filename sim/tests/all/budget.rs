@@ -1,12 +1,12 @@
 //! A run that would never finish or would exhaust memory stops at its limit, and reports no
 //! guarantee as held.
 
-use locklab_protocols::application::Workload;
-use locklab_protocols::contract::{Guarantee, Trigger};
+use locklab_contract::application::Workload;
+use locklab_contract::contract::{Guarantee, Trigger};
+use locklab_contract::time::Time;
+use locklab_core::spec::Verdict;
 use locklab_protocols::locks::dlm::Dlm;
 use locklab_protocols::locks::ttl::Ttl;
-use locklab_protocols::spec::Verdict;
-use locklab_protocols::time::Time;
 use locklab_sim::fault::{Fault, FaultDuration, Pause, StrikeTime, Target, Targets};
 use locklab_sim::network::{Delay, Link, Network};
 use locklab_sim::outcome::RunOutcome;
@@ -31,7 +31,7 @@ fn reason(outcome: &RunOutcome) -> &str {
 
 #[test]
 fn a_run_stops_at_its_event_limit_and_reports_the_time() {
-    let hundred_years = Plan { settle: 36_500 * DAY, most_events: 50_000, ..Plan::default() };
+    let hundred_years = Plan { settle: 36_500 * DAY, max_events: 50_000, ..Plan::default() };
     let outcome = run(&Ttl::default(), &hundred_years, 1, Recording::Nothing);
     let expected = format!(
         "the limit of 50000 events (`max_events`) was reached at {} of 3153600030.000 s, and the \
@@ -43,7 +43,7 @@ fn a_run_stops_at_its_event_limit_and_reports_the_time() {
 
     let storage_timeout = Duration::from_micros(1);
     let workload = Arc::new(Workload { storage_timeout, ..Workload::default() });
-    let impatient = Plan { workload, most_events: 200_000, ..Plan::default() };
+    let impatient = Plan { workload, max_events: 200_000, ..Plan::default() };
     let outcome = run(&Ttl::default(), &impatient, 1, Recording::Nothing);
     assert!(reason(&outcome).starts_with("the limit of 200000 events"));
 }
@@ -74,7 +74,7 @@ fn a_violation_before_the_event_limit_is_still_reported() {
     let (event, at, after) = (Trigger::Granted, Targets::default(), Duration::ZERO);
     let pause = Fault { when: StrikeTime::Event { event, nth: 1, at, after }, kind };
     let endless =
-        Plan { faults: vec![pause], settle: 36_500 * DAY, most_events: 50_000, ..Plan::default() };
+        Plan { faults: vec![pause], settle: 36_500 * DAY, max_events: 50_000, ..Plan::default() };
     let outcome = run(&Ttl::default(), &endless, 1, Recording::Nothing);
     assert!(outcome.verdicts[&Guarantee::MutualExclusion].is_broken());
     let unknown = |guarantee| matches!(outcome.verdicts[&guarantee], Verdict::Unknown { .. });
@@ -90,9 +90,9 @@ fn a_run_stops_at_its_memory_limit_and_reports_the_time() {
     let (from, to) = (Targets::default(), Target::Storage.into());
     let link = Link { from, to, delay, loss_percent: 0, duplicate_percent: 0 };
     let network = Network { links: vec![link], ..Network::default() };
-    let within = |most_memory| {
+    let within = |max_memory| {
         let (workload, network) = (workload.clone(), network.clone());
-        let plan = Plan { workload, network, most_memory, ..Plan::default() };
+        let plan = Plan { workload, network, max_memory, ..Plan::default() };
         run(&Ttl::default(), &plan, 1, Recording::Nothing)
     };
     let outcome = within(16);
@@ -110,7 +110,7 @@ fn a_run_stops_at_its_memory_limit_and_reports_the_time() {
 /// event.
 #[test]
 fn startup_messages_can_exceed_the_memory_limit_before_the_first_event() {
-    let plan = Plan { clients: 1_000, most_memory: 16, ..Plan::default() };
+    let plan = Plan { clients: 1_000, max_memory: 16, ..Plan::default() };
     let lock = Dlm { dead_after: SECOND, ..Dlm::default() };
     let outcome = run(&lock, &plan, 1, Recording::Nothing);
     assert!(reason(&outcome).starts_with("the memory limit of 16 MiB"), "{outcome:?}");

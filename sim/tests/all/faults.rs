@@ -1,11 +1,12 @@
 //! Every kind of simulated fault takes effect on a built-in lock, has its effects counted, and
 //! ends. A fault without any effect makes its run `not-exercised`.
 
-use locklab_protocols::contract::{Event, Guarantee, HostEvent, Trigger, WorkEvent};
-use locklab_protocols::id::{ClientId, NodeId, ServerId};
+use locklab_contract::contract::{Event, Guarantee, HostEvent, Trigger, WorkEvent};
+use locklab_contract::id::{ClientId, NodeId, ServerId};
+use locklab_contract::text::SignedDuration;
+use locklab_core::spec::Verdict;
 use locklab_protocols::locks::raft::Raft;
 use locklab_protocols::locks::ttl::Ttl;
-use locklab_protocols::spec::Verdict;
 use locklab_sim::fault::{
     ClockFreeze, ClockJump, ClockRate, ClockStrobe, Crash, Cut, DeleteLock, DiskLie, DiskLoss,
     DiskStall, Duplicate, EndSession, Fault, FaultDuration, FaultSpec, Loss, Partition,
@@ -13,7 +14,6 @@ use locklab_sim::fault::{
 };
 use locklab_sim::network::Delay;
 use locklab_sim::outcome::{Fate, RunOutcome, TraceEvent};
-use locklab_sim::text::SignedDuration;
 use locklab_sim::{Plan, Recording, run};
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ fn fault(kind: FaultSpec) -> Fault {
     Fault { when: StrikeTime::At(2 * SECOND), kind }
 }
 
-fn play(faults: Vec<Fault>) -> RunOutcome {
+fn run_with(faults: Vec<Fault>) -> RunOutcome {
     let plan = Plan { faults, ..Plan::default() };
     run(&Ttl::default(), &plan, 3, Recording::Everything)
 }
@@ -48,7 +48,7 @@ fn a_write_that_a_crash_interrupts_is_reported_only_if_it_survives() {
         };
         let stall = DiskStall { target: target.clone(), lasting };
         let crash = Crash { target, lasting, disk, flush: false };
-        let outcome = play(vec![
+        let outcome = run_with(vec![
             Fault { when: before_write(Duration::ZERO), kind: stall.into() },
             Fault { when: before_write(SECOND / 2), kind: crash.into() },
         ]);
@@ -125,10 +125,10 @@ fn every_fault_kind_takes_effect_and_ends() {
     for kind in kinds {
         let name = kind.name();
         let outcome = match FaultSpec::named(name).is_some_and(|info| info.few_feel_it) {
-            false => play(vec![fault(kind)]),
+            false => run_with(vec![fault(kind)]),
             true => play_raft(vec![fault(kind)]),
         };
-        assert!(outcome.bites[0].count > 0, "{name} never bit");
+        assert!(outcome.hits[0].count > 0, "{name} never bit");
         let ends = outcome.trace.iter().filter_map(|traced| match traced.what {
             TraceEvent::FaultEnds { fault: 0 } => Some(traced.at.0 / 1_000_000),
             _ => None,
@@ -141,11 +141,11 @@ fn every_fault_kind_takes_effect_and_ends() {
 
 #[test]
 fn a_fault_without_effect_makes_the_run_not_exercised() {
-    let calm = play(Vec::new());
+    let calm = run_with(Vec::new());
     assert_eq!(calm.verdicts[&Guarantee::MutualExclusion], Verdict::Held);
     let target = Target::Server(ServerId(5)).into();
-    let outcome = play(vec![fault(pause(target))]);
-    assert_eq!(outcome.bites[0].count, 0);
+    let outcome = run_with(vec![fault(pause(target))]);
+    assert_eq!(outcome.hits[0].count, 0);
     assert!(outcome.verdicts.values().all(|verdict| *verdict != Verdict::Held));
     // A single server cannot be partitioned into halves.
     let halves = Partition {
@@ -153,7 +153,7 @@ fn a_fault_without_effect_makes_the_run_not_exercised() {
         shape: Some(PartitionShape::Halves),
         lasting: FaultDuration::UntilHeal,
     };
-    let outcome = play(vec![fault(FaultSpec::Partition(halves))]);
+    let outcome = run_with(vec![fault(FaultSpec::Partition(halves))]);
     assert!(outcome.verdicts.values().all(|verdict| *verdict != Verdict::Held));
 }
 
@@ -186,14 +186,14 @@ fn a_cut_drops_messages_in_flight() {
         }
     }
     assert!(on_their_way > 0, "nothing was in flight when the cut fell");
-    assert!(outcome.bites[0].count >= on_their_way);
+    assert!(outcome.hits[0].count >= on_their_way);
 }
 
 #[test]
 fn a_slow_step_completes_when_its_fault_ends() {
     let step = Duration::from_secs(3600);
     let slow = Slow { target: server(), step, lasting: FaultDuration::For(5 * SECOND) };
-    let outcome = play(vec![fault(FaultSpec::Slow(slow))]);
+    let outcome = run_with(vec![fault(FaultSpec::Slow(slow))]);
     let answers = outcome.trace.iter().filter_map(|traced| match traced.what {
         TraceEvent::Sent { from: NodeId::Server(_), .. } => Some(traced.at.0 / 1_000_000),
         _ => None,
@@ -214,7 +214,7 @@ fn duty_5_a_pause_can_fall_between_the_check_and_the_write() {
         target: Target::Subject.into(),
         lasting: FaultDuration::For(SECOND),
     });
-    let outcome = play(vec![Fault { when, kind }]);
+    let outcome = run_with(vec![Fault { when, kind }]);
     let checked = outcome.trace.iter().find_map(|traced| match &traced.what {
         TraceEvent::Seen(seen) => match seen.event {
             Event::Work(WorkEvent::Checked { .. }) => Some((traced.at, seen.node)),
@@ -242,7 +242,7 @@ fn crashes_that_overlap_keep_a_node_down_until_the_last_one_ends() {
     let first = fault(crash(FaultDuration::For(2 * SECOND)));
     let second =
         Fault { when: StrikeTime::At(3 * SECOND), kind: crash(FaultDuration::For(4 * SECOND)) };
-    let outcome = play(vec![first, second]);
+    let outcome = run_with(vec![first, second]);
     let starts = outcome.trace.iter().filter_map(|traced| match &traced.what {
         TraceEvent::Seen(seen) if seen.node == NodeId::Server(ServerId(1)) => {
             matches!(seen.event, Event::Host(HostEvent::Started(_)))
@@ -264,8 +264,8 @@ fn removing_a_fault_leaves_the_earlier_trace_unchanged() {
             lasting: FaultDuration::UntilHeal,
         }),
     };
-    let both = play(vec![loss(10, 15 * SECOND), loss(20, SECOND)]);
-    let one = play(vec![loss(20, SECOND)]);
+    let both = run_with(vec![loss(10, 15 * SECOND), loss(20, SECOND)]);
+    let one = run_with(vec![loss(20, SECOND)]);
     let before = |outcome: &RunOutcome| -> Vec<_> {
         let early = outcome.trace.iter().filter(|traced| traced.at.0 < 15_000_000_000);
         early

@@ -3,9 +3,9 @@
 mod duties;
 
 use duties::{DUTIES, Probe, Script, after_a_pause};
-use locklab_protocols::id::NodeId;
+use locklab_contract::id::NodeId;
 use locklab_sim::outcome::{RunOutcome, TraceEvent};
-use locklab_sim::{AfterPause, Plan, Recording, play, run, write_down};
+use locklab_sim::{AfterPause, Plan, Recording, record_schedule, replay, run};
 use std::collections::BTreeSet;
 
 fn host(script: Script, plan: Plan) -> RunOutcome {
@@ -28,9 +28,9 @@ fn duty_2_timers_and_messages_interleave_in_any_order_after_a_pause() {
     for seed in 0..40 {
         let by_seed = |script, plan: Plan| {
             let (outcome, schedule) =
-                write_down(&Probe(script), &plan, seed, Recording::Everything);
-            let played = play(&Probe(script), &plan, &schedule, Recording::Nothing);
-            assert_eq!(played.hash, outcome.hash, "seed {seed}");
+                record_schedule(&Probe(script), &plan, seed, Recording::Everything);
+            let replayed = replay(&Probe(script), &plan, &schedule, Recording::Nothing);
+            assert_eq!(replayed.hash, outcome.hash, "seed {seed}");
             outcome
         };
         seen.insert(after_a_pause(&by_seed, AfterPause::AnyOrder)[1..].join(", "));
@@ -38,7 +38,7 @@ fn duty_2_timers_and_messages_interleave_in_any_order_after_a_pause() {
     let every = ["Early, Late, a word", "Early, a word, Late", "a word, Early, Late"];
     assert_eq!(seen, every.map(str::to_owned).into());
     let plain = |script, plan: Plan| {
-        play(&Probe(script), &plan, &locklab_sim::Schedule::default(), Recording::Everything)
+        replay(&Probe(script), &plan, &locklab_sim::Schedule::default(), Recording::Everything)
     };
     assert_eq!(after_a_pause(&plain, AfterPause::AnyOrder)[1..].join(", "), every[0]);
 }

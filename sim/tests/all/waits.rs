@@ -1,8 +1,8 @@
 //! Tests of faults triggered by events that no node reports (elections and sessions), and of
 //! renewal loss.
 
-use locklab_protocols::contract::Trigger;
-use locklab_protocols::id::{ClientId, NodeId};
+use locklab_contract::contract::Trigger;
+use locklab_contract::id::{ClientId, NodeId};
 use locklab_protocols::locks::raft::Raft;
 use locklab_sim::fault::{
     Crash, DiskLoss, EndSession, Fault, FaultDuration, FaultSpec, Pause, RenewalLoss, StrikeTime,
@@ -14,7 +14,7 @@ use std::time::Duration;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-fn play(faults: Vec<Fault>) -> RunOutcome {
+fn run_with(faults: Vec<Fault>) -> RunOutcome {
     run(&Raft::default(), &Plan { faults, ..Plan::default() }, 3, Recording::Everything)
 }
 
@@ -31,17 +31,17 @@ fn a_fault_can_be_triggered_by_a_new_leader() {
         disk: DiskLoss::Kept,
         flush: false,
     };
-    let outcome = play([1, 2].map(|nth| at(Trigger::Leads, nth, dies.clone())).to_vec());
-    let (mut leads, mut struck) = (Vec::new(), Vec::new());
+    let outcome = run_with([1, 2].map(|nth| at(Trigger::Leads, nth, dies.clone())).to_vec());
+    let (mut leads, mut injected) = (Vec::new(), Vec::new());
     for traced in &outcome.trace {
         match &traced.what {
             TraceEvent::Lead { leaders } => leads.clone_from(leaders),
-            TraceEvent::FaultBegins { nodes, .. } => struck.push((leads.clone(), nodes.clone())),
+            TraceEvent::FaultBegins { nodes, .. } => injected.push((leads.clone(), nodes.clone())),
             _ => {}
         }
     }
-    assert_eq!(struck.len(), 2, "the second server to lead dies, too");
-    for (leads, nodes) in struck {
+    assert_eq!(injected.len(), 2, "the second server to lead dies, too");
+    for (leads, nodes) in injected {
         assert_eq!(leads.into_iter().map(NodeId::Server).collect::<Vec<_>>(), nodes);
     }
 }
@@ -55,7 +55,7 @@ fn a_fault_can_be_triggered_when_a_session_ends_or_opens() {
     let stops = Pause { target: Target::Subject.into(), lasting };
     // Each of three clients has a session, and the one whose session ends opens another.
     let (ended, opened) = (Trigger::SessionEnded, Trigger::SessionOpened);
-    let outcome = play(vec![ends, at(ended, 1, stops.clone()), at(opened, 4, stops)]);
+    let outcome = run_with(vec![ends, at(ended, 1, stops.clone()), at(opened, 4, stops)]);
     let begins = outcome.trace.iter().filter_map(|traced| match &traced.what {
         TraceEvent::FaultBegins { fault, nodes, .. } => Some((*fault, nodes.clone())),
         _ => None,
@@ -70,7 +70,7 @@ fn renewal_loss_drops_only_renewals_from_the_targeted_client() {
     let from = Targets::from(Target::Client(ClientId(1)));
     let kind =
         RenewalLoss { from, to: Targets::default(), lasting: FaultDuration::For(20 * SECOND) };
-    let outcome = play(vec![Fault { when: StrikeTime::At(2 * SECOND), kind: kind.into() }]);
+    let outcome = run_with(vec![Fault { when: StrikeTime::At(2 * SECOND), kind: kind.into() }]);
     let sent = |lost: bool| -> Vec<(NodeId, bool)> {
         let sent = outcome.trace.iter().filter_map(|traced| match &traced.what {
             TraceEvent::Sent { from, message, fate, .. } if (*fate == Fate::Lost) == lost => {

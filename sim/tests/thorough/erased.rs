@@ -45,9 +45,9 @@ fn plan() -> Plan {
 
 #[test]
 fn an_erased_lock_runs_as_the_typed_one() {
-    let (shelf, plan) = (locks::descriptions(), plan());
-    assert!(shelf.iter().any(|lock| lock.name == "raft"));
-    for lock in &shelf {
+    let (builtin, plan) = (locks::descriptions(), plan());
+    assert!(builtin.iter().any(|lock| lock.name == "raft"));
+    for lock in &builtin {
         let build = lock.build.expect("it has a family");
         let usual = build(lock, &Default::default(), None).expect("the usual settings are right");
         let typed = Simulator::of_builder(locks::system_builder(&usual).expect("it is built in"));

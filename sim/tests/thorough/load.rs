@@ -5,11 +5,11 @@
 //! `s` is the mean service time, `ρ` is the server's utilisation, and `c` is the coefficient of
 //! variation of the service time.
 
-use locklab_protocols::application::{Arrivals, Workload};
-use locklab_protocols::prelude::*;
+use locklab_contract::application::{Arrivals, Workload};
+use locklab_contract::prelude::*;
 use locklab_sim::load::ServerLoad;
 use locklab_sim::network::{Delay, Network};
-use locklab_sim::{Plan, Recording, play, run, write_down};
+use locklab_sim::{Plan, Recording, record_schedule, replay, run};
 use std::sync::Arc;
 
 /// A lock whose clients grant every acquire locally, and send the server one message for each.
@@ -110,18 +110,18 @@ fn constant_service_times_match_an_m_d_1_queue() {
 
 #[test]
 fn exponential_service_times_match_an_m_m_1_queue() {
-    let most = Duration::from_secs(1);
-    agrees(Delay::Exponential { mean: SERVICE, most }, 0.5 / 0.5);
+    let max = Duration::from_secs(1);
+    agrees(Delay::Exponential { mean: SERVICE, max }, 0.5 / 0.5);
 }
 
 /// Service times are random too, so a schedule records them like other decisions.
 #[test]
 fn a_run_with_random_service_times_replays_without_its_seed() {
-    let time = Delay::Exponential { mean: SERVICE, most: Duration::from_secs(1) };
+    let time = Delay::Exponential { mean: SERVICE, max: Duration::from_secs(1) };
     let plan = busy(time, Duration::from_secs(2));
-    let (written, schedule) = write_down(&Counter, &plan, 7, Recording::Nothing);
-    let played = play(&Counter, &plan, &schedule, Recording::Nothing);
-    assert_eq!(played.hash, written.hash);
-    assert_eq!(played.measures, written.measures);
+    let (written, schedule) = record_schedule(&Counter, &plan, 7, Recording::Nothing);
+    let replayed = replay(&Counter, &plan, &schedule, Recording::Nothing);
+    assert_eq!(replayed.hash, written.hash);
+    assert_eq!(replayed.measures, written.measures);
     assert_ne!(run(&Counter, &plan, 8, Recording::Nothing).hash, written.hash);
 }

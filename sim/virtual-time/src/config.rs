@@ -23,6 +23,9 @@ pub struct Config {
     /// Whether to keep every system call for [`World::calls`](crate::World::calls). Does not
     /// affect the run.
     pub log_calls: bool,
+    /// Whether the trace hash and the calls include the paths and bytes that programs pass. Without
+    /// them, a guess of a password cannot be checked against the hash. Does not affect the run.
+    pub traces_data: bool,
     /// The chance of a thread switch after an emulated call that does not block.
     pub preempt_percent: u32,
     /// How much real CPU time a thread may use without a system call.
@@ -37,6 +40,7 @@ impl Default for Config {
             seed: 0,
             report_traffic: false,
             log_calls: false,
+            traces_data: true,
             preempt_percent: 5,
             spin_timeout: Duration::from_secs(10),
             output_limit: 64 << 20,
@@ -73,7 +77,6 @@ impl Command {
 
 /// The processes of a command that a request to stop reaches.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Recipients {
     /// The first, and the programs that a shell without a handler has started.
     ThroughShells,

@@ -1,6 +1,6 @@
 //! What a world reports to its caller.
 
-use locklab_core::time::Time;
+use locklab_contract::time::Time;
 use std::fmt;
 use std::net::Ipv4Addr;
 
@@ -29,7 +29,6 @@ pub struct ConnectionId(pub u64);
 
 /// Something that happened in a world.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Event {
     /// A command wrote to stdout.
     Stdout {

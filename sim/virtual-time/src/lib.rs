@@ -40,12 +40,11 @@ mod unsupported;
 #[cfg(not(supported))]
 use unsupported as platform;
 
-#[doc(hidden)]
 pub use config::Recipients;
 pub use config::{Command, Config, GUEST_ROOT, JOURNALS};
 pub use error::Error;
 pub use event::{ConnectionId, Delivery, Event, ExitStatus, NodeId, ProcessId, RequestId};
-pub use locklab_core::time::Time;
+pub use locklab_contract::time::Time;
 pub use locklab_sim::clock::Clocks;
 pub use network::{Network, Packet, PacketKind};
 pub use platform::{Snapshot, World, addresses_are_random, probe};

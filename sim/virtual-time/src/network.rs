@@ -42,6 +42,6 @@ pub enum PacketKind {
     Ack,
     /// RST.
     Reset,
-    /// A UDP datagram.
+    /// A UDP datagram, or the ICMP message that refuses one.
     Datagram,
 }

@@ -1,12 +1,11 @@
 //! The log of system calls, for finding where two runs diverge.
 
 use crate::NodeId;
-use locklab_core::time::Time;
+use locklab_contract::time::Time;
 use std::fmt;
 
 /// One completed system call.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Call {
     /// When it returned.
     pub time: Time,

@@ -66,8 +66,6 @@ impl World {
         fn write_stdin(&mut Self, ProcessId, &[u8]);
         fn close_stdin(&mut Self, ProcessId);
         fn signal(&mut Self, ProcessId, i32);
-        fn terminate(&mut Self, ProcessId);
-        fn survives_termination(&Self, ProcessId) -> bool;
         fn stop(&mut Self, ProcessId, i32, crate::Recipients);
         fn survives(&Self, ProcessId, i32, crate::Recipients) -> bool;
         fn resolve(&Self, NodeId, &Path) -> PathBuf;
@@ -89,7 +87,7 @@ impl World {
         fn change_clocks(&mut Self, NodeId, impl FnOnce(&mut Clocks, Time));
         fn advance_clocks(&mut Self, std::time::Duration);
         fn reset_connections(&mut Self, NodeId, NodeId) -> usize;
-        fn abandoned_connections(&Self, NodeId, NodeId) -> Vec<Time>;
+        fn abandoned_connections(&Self, NodeId, NodeId) -> Vec<(crate::ConnectionId, Time)>;
         fn replace_delivery(&mut Self, &crate::Delivery, &[u8]);
         fn send_as_server(&mut Self, crate::ConnectionId, &[u8], bool);
         fn retransmit_now(&mut Self);

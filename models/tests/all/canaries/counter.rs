@@ -1,8 +1,8 @@
 //! A deliberately broken lock. Its one server grants every request with a token from a counter,
 //! whose durability is configurable.
 
-use locklab_protocols::prelude::*;
-use locklab_protocols::serde::{Deserialize, Serialize};
+use locklab_contract::prelude::*;
+use locklab_contract::serde::{Deserialize, Serialize};
 
 /// How the server stores its counter.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -25,7 +25,7 @@ pub(crate) struct Counter {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-#[serde(crate = "locklab_protocols::serde")]
+#[serde(crate = "locklab_contract::serde")]
 pub(crate) enum Say {
     /// A request for a token.
     Ask(Owner),
@@ -35,7 +35,7 @@ pub(crate) enum Say {
 
 /// The persisted counter.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
-#[serde(crate = "locklab_protocols::serde")]
+#[serde(crate = "locklab_contract::serde")]
 pub(crate) struct Kept(u64);
 
 impl Disk for Kept {

@@ -1,6 +1,6 @@
 //! Evaluates the definitions of the fencing proof on concrete states.
 
-use locklab_core::contract::specification::{self, Formulas, Value};
+use locklab_contract::contract::specification::{self, Formulas, Value};
 use locklab_models::fencing::Abstraction;
 
 pub(crate) struct Proof(Formulas);

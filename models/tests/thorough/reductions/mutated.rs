@@ -1,7 +1,7 @@
 //! A small lease lock with tokens, and mutants of it that need particular orders or faults.
 
-use locklab_protocols::prelude::*;
-use locklab_protocols::serde::{Deserialize, Serialize};
+use locklab_contract::prelude::*;
+use locklab_contract::serde::{Deserialize, Serialize};
 
 const LOCK: LockId = LockId(1);
 
@@ -27,7 +27,7 @@ pub(crate) enum Mutant {
 type Claim = (Owner, u8);
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-#[serde(crate = "locklab_protocols::serde")]
+#[serde(crate = "locklab_contract::serde")]
 pub(crate) enum Message {
     Acquire(Claim),
     Granted(Claim, Token),
@@ -35,7 +35,7 @@ pub(crate) enum Message {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-#[serde(crate = "locklab_protocols::serde")]
+#[serde(crate = "locklab_contract::serde")]
 pub(crate) enum Timer {
     Lease,
     Retry,
@@ -45,7 +45,7 @@ pub(crate) enum Timer {
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]
-#[serde(crate = "locklab_protocols::serde")]
+#[serde(crate = "locklab_contract::serde")]
 pub(crate) struct Row {
     holder: Option<Claim>,
     token: Token,

@@ -3,9 +3,9 @@
 
 use super::words::{Todo, name, node, print};
 use crate::Conformance;
-use locklab_core::contract::{Effect, EffectList, Machine};
-use locklab_core::prelude::*;
-use locklab_core::text::parse_duration;
+use locklab_contract::contract::{Effect, EffectList, Machine};
+use locklab_contract::prelude::*;
+use locklab_contract::text::parse_duration;
 use std::fmt::Write;
 
 /// A message in flight.
@@ -297,7 +297,7 @@ impl<P: Conformance> Harness<P> {
     }
 
     /// Plays one command and appends its output.
-    pub(crate) fn play(&mut self, words: &[&str], out: &mut String) -> Result<(), String> {
+    pub(crate) fn run(&mut self, words: &[&str], out: &mut String) -> Result<(), String> {
         match *words {
             [verb @ ("acquire" | "read" | "release"), word, ref locks @ ..] => {
                 self.command(verb, word, locks, out)?;

@@ -39,7 +39,7 @@
 
 use super::harness::Harness;
 use crate::{Conformance, named};
-use locklab_core::family::{Family, build};
+use locklab_contract::family::{Family, build};
 use serde_json::{Map, Value};
 use std::fmt::Write;
 use std::path::Path;
@@ -47,7 +47,7 @@ use std::path::Path;
 /// Plays a transcript, and compares its output or rewrites the file.
 pub(crate) fn check<F: Family<Protocol: Conformance>>(path: &Path) {
     let golden = std::fs::read_to_string(path).expect("a readable transcript");
-    let actual = play::<F>(&golden).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    let actual = run::<F>(&golden).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     if std::env::var_os("LOCKLAB_REWRITE").is_some() {
         std::fs::write(path, actual).expect("a writable transcript");
     } else {
@@ -56,7 +56,7 @@ pub(crate) fn check<F: Family<Protocol: Conformance>>(path: &Path) {
 }
 
 /// Returns the transcript with the present output of its commands.
-fn play<F: Family<Protocol: Conformance>>(golden: &str) -> Result<String, String> {
+fn run<F: Family<Protocol: Conformance>>(golden: &str) -> Result<String, String> {
     let mut harness = None;
     let mut out = String::new();
     let mut printed = String::new();
@@ -79,8 +79,8 @@ fn play<F: Family<Protocol: Conformance>>(golden: &str) -> Result<String, String
                 harness = Some(built::<F>(name, settings)?);
                 Ok(())
             }
-            (["quietly", words @ ..], Some(harness)) => harness.play(words, &mut String::new()),
-            (words, Some(harness)) => harness.play(words, &mut printed),
+            (["quietly", words @ ..], Some(harness)) => harness.run(words, &mut String::new()),
+            (words, Some(harness)) => harness.run(words, &mut printed),
             (_, None) => Err("the first command must be `lock`".to_owned()),
         };
         result.map_err(|error| format!("`{line}`: {error}"))?;
@@ -109,6 +109,6 @@ fn built<F: Family<Protocol: Conformance>>(
         }
     }
     let protocol = build::<F>(&usual, &values, servers);
-    let protocol = protocol.map_err(|(key, why)| format!("`{key}` {why}"))?;
+    let protocol = protocol.map_err(|invalid| invalid.to_string())?;
     Ok(Harness::new(protocol, clients))
 }

@@ -1,9 +1,9 @@
 //! The output of a transcript: effects and events as text.
 
-use locklab_core::contract::{
+use locklab_contract::contract::{
     Doubt, Effect, Event, Milestone, QueueEntry, SessionEvent, TimerExpiry,
 };
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use std::fmt::{Debug, Display, Write};
 
 /// The work that an effect leaves to the harness, once it is printed.
@@ -34,7 +34,9 @@ pub(crate) fn print<M: Display, T: Debug, C>(
         }
         Effect::Write(change) => (format!("{node} writes"), Todo::Write(change)),
         Effect::Sync => (format!("{node} syncs"), Todo::Sync),
-        Effect::Notify(Event::Lock(event)) => (format!("{node}: {}", told(event)), Todo::Nothing),
+        Effect::Notify(Event::Lock(event)) => {
+            (format!("{node}: {}", describe(event)), Todo::Nothing)
+        }
         Effect::Notify(Event::Lease(event)) => (format!("{node}: {}", lease(event)), Todo::Nothing),
         Effect::Notify(Event::Milestone(Milestone::InDoubt)) => {
             (format!("{node} is in doubt"), Todo::Nothing)
@@ -95,7 +97,7 @@ fn kept(Doubt { lock, owner, decides }: &Doubt) -> String {
 }
 
 /// Describes an event that a client reports to its application.
-fn told(event: LockEvent) -> String {
+fn describe(event: LockEvent) -> String {
     match event {
         LockEvent::Granted { lock, token } => match token {
             Some(token) => format!("granted {lock}, token {token}"),

@@ -1,19 +1,19 @@
 //! A small host: messages are delayed, some are lost or duplicated, and nodes pause, crash and
 //! restart.
 
-use locklab_core::account::Account;
-use locklab_core::application::{LockDistribution, LockOrder, Workload};
-use locklab_core::contract::{
+use locklab_contract::account::Account;
+use locklab_contract::application::{LockDistribution, LockOrder, Workload};
+use locklab_contract::contract::{
     Clock, Effect, Event, Fencing, HostEvent, Input, LeaseEvent, Observation, Protocol, Reading,
     Role, Span, TimerExpiry,
 };
-use locklab_core::id::{LockId, NodeId, Owner};
-use locklab_core::spec::{MonitorSettings, Monitors, Verdict};
-use locklab_core::stable_hash::StableHasher;
-use locklab_core::system::{
+use locklab_contract::id::{LockId, NodeId, Owner};
+use locklab_contract::stable_hash::StableHasher;
+use locklab_contract::system::{
     Buffers, PacketOf, System, SystemConfig, SystemEffect, SystemInput, TimerOf,
 };
-use locklab_core::time::{Time, nanos};
+use locklab_contract::time::{Time, nanos};
+use locklab_core::spec::{MonitorSettings, Monitors, Verdict};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::Hash;
 use std::sync::Arc;
@@ -123,7 +123,7 @@ impl<P: Protocol> World<P> {
     }
 
     /// Plays the run and returns its line of the golden file.
-    pub(crate) fn play(mut self) -> String {
+    pub(crate) fn run(mut self) -> String {
         for node in self.system.nodes().collect::<Vec<NodeId>>() {
             self.start(node);
         }
@@ -141,7 +141,7 @@ impl<P: Protocol> World<P> {
     }
 
     /// Draws a number below `choices`: a hash of the seed and of the number of draws so far.
-    fn chance(&mut self, choices: u64) -> u64 {
+    fn rng(&mut self, choices: u64) -> u64 {
         self.count += 1;
         StableHasher::hash_of(&(self.seed, self.count)) % choices
     }
@@ -161,7 +161,7 @@ impl<P: Protocol> World<P> {
         match next {
             Next::Message { from, to, body, sent } => {
                 if self.now < HEAL {
-                    match self.chance(500) {
+                    match self.rng(500) {
                         0 => self.crash(to),
                         1..3 => return self.pause(to, Next::Message { from, to, body, sent }),
                         _ => {}
@@ -174,7 +174,7 @@ impl<P: Protocol> World<P> {
                 if self.armed.get(&key) == Some(&armed) {
                     self.armed.remove(&key);
                     self.step(node, Input::Fired(key.1), None);
-                } else if self.now < HEAL && self.chance(8) == 0 {
+                } else if self.now < HEAL && self.rng(8) == 0 {
                     // Nodes must tolerate a timer that they have stopped or armed anew.
                     self.step(node, Input::Fired(key.1), None);
                 }
@@ -183,7 +183,7 @@ impl<P: Protocol> World<P> {
             Next::Resume(node) => {
                 if self.paused.remove(&node).is_some() {
                     self.observe(node, HostEvent::Resumed.into());
-                    self.observe(node, HostEvent::Relieved.into());
+                    self.observe(node, HostEvent::FaultEnded.into());
                 }
             }
         }
@@ -192,8 +192,8 @@ impl<P: Protocol> World<P> {
     /// Pauses a node for up to five seconds, before it handles `before`.
     fn pause(&mut self, node: NodeId, before: Next<P>) {
         if self.system.is_up(node) && node != NodeId::Storage {
-            let until = self.now + (1 + self.chance(5_000)) * MILLI;
-            self.observe(node, HostEvent::Afflicted.into());
+            let until = self.now + (1 + self.rng(5_000)) * MILLI;
+            self.observe(node, HostEvent::FaultStarted.into());
             self.observe(node, HostEvent::Paused.into());
             self.later(until, Next::Resume(node));
             self.paused.insert(node, until);
@@ -215,10 +215,10 @@ impl<P: Protocol> World<P> {
         let closed = self.system.closed_connections(node);
         self.system.crash(node);
         if self.paused.remove(&node).is_some() {
-            self.observe(node, HostEvent::Relieved.into());
+            self.observe(node, HostEvent::FaultEnded.into());
         }
         self.armed.retain(|(of, _), _| *of != node);
-        let power_fails = self.chance(2) == 0;
+        let power_fails = self.rng(2) == 0;
         if power_fails {
             self.unsynced.remove(&node);
         }
@@ -238,7 +238,7 @@ impl<P: Protocol> World<P> {
         if !power_fails {
             closed.into_iter().for_each(|(to, body)| self.send(node, to, body));
         }
-        let back = self.now + (50 + self.chance(2_000)) * MILLI;
+        let back = self.now + (50 + self.rng(2_000)) * MILLI;
         self.later(back, Next::Restart(node));
     }
 
@@ -267,7 +267,7 @@ impl<P: Protocol> World<P> {
                     self.unsynced.insert(node);
                     return self.crash(node);
                 }
-                if self.now < HEAL && node != NodeId::Storage && self.chance(4_000) == 0 {
+                if self.now < HEAL && node != NodeId::Storage && self.rng(4_000) == 0 {
                     // The remaining effects are lost with it.
                     return self.crash(node);
                 }
@@ -279,7 +279,7 @@ impl<P: Protocol> World<P> {
     }
 
     fn interrupts_sync_of(&mut self, node: NodeId) -> bool {
-        self.interrupts_syncs && self.now < HEAL && node != NodeId::Storage && self.chance(4) == 0
+        self.interrupts_syncs && self.now < HEAL && node != NodeId::Storage && self.rng(4) == 0
     }
 
     /// Applies an effect; if it asks for something, returns the input with the answer.
@@ -297,7 +297,7 @@ impl<P: Protocol> World<P> {
                 let due = match when {
                     TimerExpiry::After(Span { shortest, longest }) => {
                         let span = nanos(longest) - nanos(shortest);
-                        self.now + nanos(shortest) + self.chance(span + 1)
+                        self.now + nanos(shortest) + self.rng(span + 1)
                     }
                     TimerExpiry::At(Reading(reading)) => {
                         let Reading(shown) = self.reading(node, clock);
@@ -325,7 +325,7 @@ impl<P: Protocol> World<P> {
                 return Some(Input::Clock(clock, self.reading(node, clock)));
             }
             Effect::Draw(choices) => {
-                let drawn = u32::try_from(self.chance(u64::from(choices))).expect("it is below");
+                let drawn = u32::try_from(self.rng(u64::from(choices))).expect("it is below");
                 return Some(Input::Drawn(drawn));
             }
             Effect::Notify(event) => self.notify(node, event),
@@ -341,14 +341,14 @@ impl<P: Protocol> World<P> {
 
     fn send(&mut self, from: NodeId, to: NodeId, body: PacketOf<P>) {
         self.add_to_hash(&(from, to, format!("{body:?}")));
-        let fate = if self.now < HEAL { self.chance(50) } else { 50 };
+        let fate = if self.now < HEAL { self.rng(50) } else { 50 };
         let copies = match fate {
             0 => 0,
             1 => 2,
             _ => 1,
         };
         for _ in 0..copies {
-            let at = self.now + (1 + self.chance(9)) * MILLI;
+            let at = self.now + (1 + self.rng(9)) * MILLI;
             self.later(at, Next::Message { from, to, body: body.clone(), sent: Time(self.now) });
         }
     }
@@ -361,7 +361,12 @@ impl<P: Protocol> World<P> {
             let servers = self.system.servers();
             let ran_out = |lock, owner| self.run_out.contains(&(lock, owner));
             let hears = |event| changes.push(event);
-            self.account.hear(&(&self.setting.protocol, servers), lease, &ran_out, &mut { hears });
+            self.account.on_lease_event(
+                &(&self.setting.protocol, servers),
+                lease,
+                &ran_out,
+                &mut { hears },
+            );
             changes.into_iter().for_each(|event| self.observe(node, event));
         }
     }

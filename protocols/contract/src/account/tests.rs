@@ -48,10 +48,11 @@ fn granted(
     client: u32,
     ran_out: bool,
 ) -> Vec<Event> {
-    let told = LeaseEvent::Granted { lock: L1, owner: owner(client), lease: None };
+    let event = LeaseEvent::Granted { lock: L1, owner: owner(client), lease: None };
     let mut reported = Vec::new();
-    account
-        .hear(&(says, Servers::new(&[])), told, &|_, _| ran_out, &mut |event| reported.push(event));
+    account.on_lease_event(&(says, Servers::new(&[])), event, &|_, _| ran_out, &mut |event| {
+        reported.push(event)
+    });
     reported
 }
 
@@ -152,10 +153,10 @@ fn an_event_on_one_lock_does_not_affect_another() {
     let mut account = Account::default();
     granted(&mut account, &SILENT, 1, false);
     let second = |account: &mut Account, says: &ScriptedServers| {
-        let told = LeaseEvent::Granted { lock: L2, owner: owner(2), lease: None };
+        let event = LeaseEvent::Granted { lock: L2, owner: owner(2), lease: None };
         let mut reported = Vec::new();
         let hears = |event| reported.push(event);
-        account.hear(&(says, Servers::new(&[])), told, &|_, _| true, &mut { hears });
+        account.on_lease_event(&(says, Servers::new(&[])), event, &|_, _| true, &mut { hears });
         reported
     };
     let of_second = Event::LeaseEnded { lock: L2, owner: owner(2) };

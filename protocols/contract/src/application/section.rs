@@ -1,28 +1,29 @@
 //! The application's state machine, which runs critical sections in sequence.
 
 mod backlog;
-mod downgrade;
+mod choice;
+mod conversion;
+mod data;
 mod task_queue;
 #[cfg(test)]
 mod tests;
 
 use super::arrivals::{Arrivals, Scheduler};
-use super::purpose::Purpose;
 use super::workload::{LockOrder, Workload};
 use crate::contract::{
     Clock, Command, EffectList, Input, LockEvent, LockSet, Mode, Never, Sharing, WorkEvent,
 };
-use crate::id::{ClientId, Incarnation, LockId, NodeId, Owner, Token, Version};
-use crate::storage::{Request, StorageMessage, StorageOperation, StorageReply};
+use crate::id::{ClientId, Incarnation, LockId, Owner, Token, Version};
+use crate::storage::{Request, StorageMessage};
 use backlog::Backlog;
-use downgrade::Downgrade;
+use choice::Choice;
+use conversion::Downgrade;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use std::time::Duration;
 use task_queue::TaskQueue;
 
 /// The timers of an application, all on its monotonic clock.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum AppTimer {
     /// The delay before the next critical section, or before a retry after a denial.
     Begin,
@@ -35,7 +36,22 @@ pub enum AppTimer {
     /// The time until the next critical section of an open-loop workload arrives.
     Arrival,
     /// The end of the time that the application keeps working after it is notified of a lost lock.
-    Heeds,
+    #[serde(rename = "Heeds")]
+    StopsWork,
+}
+
+/// Writes the names that trace files use.
+impl std::fmt::Debug for AppTimer {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self {
+            Self::Begin => "Begin",
+            Self::Worked => "Worked",
+            Self::Write => "Write",
+            Self::Repeat => "Repeat",
+            Self::Arrival => "Arrival",
+            Self::StopsWork => "Heeds",
+        })
+    }
 }
 
 /// A lock that the section has been granted.
@@ -96,10 +112,10 @@ pub struct Application {
     sections: u32,
     /// Whether this section is read-only; `None` until that is chosen.
     reads: Option<bool>,
-    /// Set if the lock uses all six modes. The inner value is this section's mode, once chosen.
-    six_modes: Option<Option<Mode>>,
-    /// Set if upgrades are enabled. The inner value is whether this section upgrades, once chosen.
-    upgrades: Option<Option<bool>>,
+    /// The mode of this section, if the lock uses all six modes.
+    mode: Choice<Mode>,
+    /// Whether this section upgrades.
+    upgrades: Choice<bool>,
     /// How a writer becomes a reader, if the workload downgrades and the lock can.
     downgrade: Option<Downgrade>,
     /// The queued sections of an open-loop workload.
@@ -143,8 +159,8 @@ impl Application {
             released: 0,
             sections: 0,
             reads: None,
-            six_modes: None,
-            upgrades: None,
+            mode: Choice::Disabled,
+            upgrades: Choice::Disabled,
             downgrade: None,
             backlog: None,
             queue: None,
@@ -155,22 +171,22 @@ impl Application {
 
     /// Makes the application request modes, if the lock has them.
     #[must_use]
-    pub fn sharing(self, sharing: Sharing) -> Self {
+    pub(crate) fn sharing(self, sharing: Sharing) -> Self {
         Self { sharing, ..self }
     }
 
     /// Makes the application choose one of all six modes for each critical section, if some are
     /// read-only.
     #[must_use]
-    pub fn in_all_modes(self, all: bool) -> Self {
-        Self { six_modes: (all && self.workload.reads > 0).then_some(None), ..self }
+    pub(crate) fn in_all_modes(self, all: bool) -> Self {
+        Self { mode: Choice::pending_if(all && self.workload.reads > 0), ..self }
     }
 
     /// Makes some read-only critical sections upgrade to write mode, if the lock supports
     /// conversion.
     #[must_use]
-    pub fn converting(self, converts: bool) -> Self {
-        Self { upgrades: (converts && self.workload.upgrades > 0).then_some(None), ..self }
+    pub(crate) fn converting(self, converts: bool) -> Self {
+        Self { upgrades: Choice::pending_if(converts && self.workload.upgrades > 0), ..self }
     }
 
     /// Sets how scheduled jobs are started, if the workload has them.
@@ -200,7 +216,7 @@ impl Application {
             Input::Fired(AppTimer::Write) if self.phase == Phase::Committed => {
                 self.ask_storage(Phase::Writing(0), out);
             }
-            Input::Fired(AppTimer::Heeds)
+            Input::Fired(AppTimer::StopsWork)
                 if self.phase == Phase::Working && self.held.iter().any(|held| !held.believed) =>
             {
                 self.stop(out);
@@ -226,7 +242,7 @@ impl Application {
     }
 
     /// Handles an event that its client reports.
-    pub fn hear(&mut self, event: LockEvent, out: &mut AppOutput) {
+    pub fn on_lock_event(&mut self, event: LockEvent, out: &mut AppOutput) {
         let is_held_up = self.is_idle() && self.waits_for_client();
         match event {
             LockEvent::Granted { .. } | LockEvent::Refused { .. } => {
@@ -284,8 +300,8 @@ impl Application {
         self.held.clear();
         self.depth = 0;
         self.reads = None;
-        self.six_modes = self.six_modes.map(|_| None);
-        self.upgrades = self.upgrades.map(|_| None);
+        self.mode.set_if_enabled(Choice::Pending);
+        self.upgrades.set_if_enabled(Choice::Pending);
         self.request = None;
         if self.workload.sections == Some(self.sections) {
             self.phase = Phase::Finished;
@@ -323,10 +339,6 @@ impl Application {
         self.asked > 0 || self.released > 0
     }
 
-    fn locks_at_once(&self) -> usize {
-        self.workload.locks_at_once.clamp(1, self.workload.locks) as usize
-    }
-
     /// Abandons a denied request if `skips_locked` is set and no lock is held.
     fn skip_locked(&mut self, out: &mut AppOutput) {
         if self.workload.skips_locked && self.held.is_empty() {
@@ -334,50 +346,6 @@ impl Application {
                 out.effects.notify(WorkEvent::Skips { lock });
             }
         }
-    }
-
-    /// Chooses the mode and the locks of the section, requesting one random value per choice.
-    fn want(&mut self, out: &mut AppOutput) {
-        if self.workload.reads > 0 && self.reads.is_none() {
-            out.effects.draw(self.workload.draws_of_reads().0);
-        } else if self.reads == Some(true) && self.upgrades == Some(None) {
-            out.effects.draw(self.workload.draws_of_upgrades().0);
-        } else if self.six_modes == Some(None) {
-            out.effects.draw(Mode::of_sections(self.reads == Some(true)).len() as u32);
-        } else if self.wanted.len() == self.locks_at_once() {
-            self.acquire(out);
-        } else if self.workload.locks == 1 {
-            self.wanted.push(LockId(1));
-            self.acquire(out);
-        } else {
-            out.effects.draw(self.workload.choice.draws(self.workload.locks));
-        }
-    }
-
-    fn drawn(&mut self, draw: u32, out: &mut AppOutput) {
-        if self.workload.reads > 0 && self.reads.is_none() {
-            self.reads = Some(draw < self.workload.draws_of_reads().1);
-            return self.want(out);
-        }
-        if self.reads == Some(true) && self.upgrades == Some(None) {
-            self.upgrades = Some(Some(draw < self.workload.draws_of_upgrades().1));
-            return self.want(out);
-        }
-        if self.six_modes == Some(None) {
-            let modes = Mode::of_sections(self.reads == Some(true));
-            self.six_modes = Some(modes.get(draw as usize).or(modes.first()).copied());
-            return self.want(out);
-        }
-        let locks = self.workload.locks;
-        let mut lock = self.workload.choice.pick(locks, draw);
-        while self.wanted.contains(&lock) {
-            lock = LockId(lock.0 % locks + 1);
-        }
-        self.wanted.push(lock);
-        if self.wanted.len() == self.locks_at_once() && self.workload.order != LockOrder::Own {
-            self.wanted.sort_unstable();
-        }
-        self.want(out);
     }
 
     /// Requests the next lock, or starts reading once all locks are held.
@@ -401,8 +369,11 @@ impl Application {
         self.phase = Phase::Acquiring;
         let has_modes = self.sharing == Sharing::Modes;
         let reads = has_modes && self.reads == Some(true);
-        let usual = if reads { Mode::READ } else { Mode::Exclusive };
-        let mode = self.six_modes.flatten().unwrap_or(usual);
+        let mode = match self.mode {
+            Choice::Made(mode) => mode,
+            _ if reads => Mode::READ,
+            _ => Mode::Exclusive,
+        };
         for lock in locks.iter() {
             if has_modes {
                 out.effects.notify(WorkEvent::Chooses { lock, mode });
@@ -428,28 +399,6 @@ impl Application {
         } else {
             self.workload.depth.max(1)
         }
-    }
-
-    /// Returns true if this read-only section should upgrade. It must still hold exactly one lock.
-    fn writes_after_all(&self) -> bool {
-        self.upgrades == Some(Some(true)) && matches!(self.held[..], [Held { believed: true, .. }])
-    }
-
-    /// Requests write mode on the lock that it holds in read mode.
-    fn upgrade(&mut self, out: &mut AppOutput) {
-        let Some(lock) = self.held.first().map(|held| held.lock) else { return };
-        self.phase = Phase::Upgrading;
-        out.effects.notify(WorkEvent::Chooses { lock, mode: Mode::Exclusive });
-        out.effects.notify(WorkEvent::Acquires { lock });
-        self.asked += 1;
-        out.commands.push(Command::Acquire { locks: lock.into() });
-    }
-
-    /// Continues as a writer, and reads again, because another client may have written first.
-    fn upgraded(&mut self, token: Option<Token>, out: &mut AppOutput) {
-        self.reads = Some(false);
-        self.held.iter_mut().for_each(|held| held.token = token);
-        self.ask_storage(Phase::Reading(0), out);
     }
 
     fn granted(&mut self, lock: LockId, token: Option<Token>, out: &mut AppOutput) {
@@ -492,7 +441,7 @@ impl Application {
             // Shutting down takes time, and the work does not check the lock meanwhile.
             Phase::Working if !self.workload.works_on.is_zero() => {
                 out.effects.notify(WorkEvent::ContinuesAfterLoss { lock });
-                out.effects.arm(AppTimer::Heeds, Clock::Monotonic, self.workload.works_on);
+                out.effects.arm(AppTimer::StopsWork, Clock::Monotonic, self.workload.works_on);
             }
             // A request for another lock may be pending. If it is granted, that lock is released.
             Phase::Thinking
@@ -507,91 +456,6 @@ impl Application {
         }
     }
 
-    /// Checks the ownership of the held lock at this position, and decides to write once all locks
-    /// are confirmed. A lock that was reported as lost is not checked.
-    fn ask_owner(&mut self, position: usize, out: &mut AppOutput) {
-        match self.held.get(position) {
-            Some(held) if held.believed => {
-                self.phase = Phase::Asking(position);
-                out.asks = Some(held.lock);
-            }
-            Some(_) => self.stop(out),
-            None => self.check(out),
-        }
-    }
-
-    /// Checks that it holds its locks and decides to write. The loss of a lock would have ended the
-    /// section before this point, unless the workload ignores losses.
-    fn check(&mut self, out: &mut AppOutput) {
-        for held in &self.held {
-            let Held { lock, read, believed, .. } = *held;
-            if believed {
-                out.effects.notify(WorkEvent::Checked { lock });
-            }
-            // A client that ignores a loss still takes the payment.
-            if self.workload.purpose == Some(Purpose::Payment) {
-                out.effects.notify(WorkEvent::Runs { lock, number: read.0 });
-            }
-        }
-        self.phase = Phase::Committed;
-        out.effects.arm(AppTimer::Write, Clock::Monotonic, Duration::ZERO);
-    }
-
-    fn ask_storage(&mut self, phase: Phase, out: &mut AppOutput) {
-        self.phase = phase;
-        let (Phase::Reading(position) | Phase::Writing(position)) = phase else {
-            return;
-        };
-        let held = self.held[position];
-        let operation = match phase {
-            Phase::Writing(_) => StorageOperation::Write { based_on: held.read },
-            _ => StorageOperation::Read,
-        };
-        self.requests += 1;
-        let (owner, number) = (self.me, self.requests);
-        let request = Request { owner, number, lock: held.lock, token: held.token, operation };
-        self.request = Some(request);
-        self.repeat(out);
-    }
-
-    fn repeat(&mut self, out: &mut AppOutput) {
-        let Some(request) = self.request else { return };
-        out.effects.send(NodeId::Storage, StorageMessage::Request(request));
-        out.effects.arm(AppTimer::Repeat, Clock::Monotonic, self.workload.storage_timeout);
-    }
-
-    fn answered(&mut self, reply: StorageReply, out: &mut AppOutput) {
-        self.request = None;
-        out.effects.disarm(AppTimer::Repeat);
-        let last = self.held.len().saturating_sub(1);
-        match (self.phase, reply) {
-            (Phase::Reading(position), StorageReply::Value(version)) => {
-                self.held[position].read = version;
-                if position < last {
-                    self.ask_storage(Phase::Reading(position + 1), out);
-                } else {
-                    self.phase = Phase::Working;
-                    let has_worked = self.reads == Some(false) && self.upgrades == Some(Some(true));
-                    let hold = if has_worked { Duration::ZERO.into() } else { self.workload.hold };
-                    out.effects.arm(AppTimer::Worked, Clock::Monotonic, hold);
-                }
-            }
-            (Phase::Writing(position), StorageReply::Written(version)) => {
-                let lock = self.held[position].lock;
-                out.effects.notify(WorkEvent::Acknowledged { lock, version });
-                if position < last {
-                    self.ask_storage(Phase::Writing(position + 1), out);
-                } else if self.downgrades_now() {
-                    self.request_read_mode(lock, out);
-                } else {
-                    self.stop(out);
-                }
-            }
-            // A stale token: another client has the lock by now.
-            _ => self.stop(out),
-        }
-    }
-
     /// Ends the section: stops all work and releases every lock.
     fn stop(&mut self, out: &mut AppOutput) {
         self.request = None;
@@ -602,7 +466,7 @@ impl Application {
             out.effects.disarm(AppTimer::Begin);
         }
         if !self.workload.works_on.is_zero() {
-            out.effects.disarm(AppTimer::Heeds);
+            out.effects.disarm(AppTimer::StopsWork);
             for held in self.held.iter().filter(|held| !held.believed) {
                 out.effects.notify(WorkEvent::StopsAfterLoss { lock: held.lock });
             }

@@ -173,7 +173,7 @@ impl LockDistribution {
     }
 
     /// Maps a random value below [`draws`](Self::draws) to a lock.
-    pub fn pick(self, locks: u32, mut draw: u32) -> LockId {
+    pub(crate) fn pick(self, locks: u32, mut draw: u32) -> LockId {
         match self {
             Self::Uniform => LockId(draw % locks + 1),
             Self::Zipf => {

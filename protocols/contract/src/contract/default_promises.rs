@@ -7,16 +7,6 @@ use std::time::Duration;
 /// The time that is allowed for elections and retries, besides the lock's known timeouts.
 const GRACE: Duration = Duration::from_secs(30);
 
-/// The pace of a lock that declares none. Recovery time is unbounded until the lease is known.
-const ASSUMED_PACE: Pace = Pace {
-    recovery: Duration::MAX,
-    messages: 12,
-    repeat: Duration::from_secs(1),
-    patience: Duration::from_secs(1),
-    line: false,
-    poll: Some(Duration::from_millis(600)),
-};
-
 /// Edits a list of promises, as in `self.default_promises().without(Guarantee::Progress)`.
 pub trait Promises {
     /// Adds a promise.
@@ -41,22 +31,37 @@ impl Promises for Vec<Promise> {
 }
 
 impl Pace {
-    /// Returns true for the pace of the default promise of progress.
-    #[doc(hidden)]
-    pub fn is_assumed(self) -> bool {
-        Self { recovery: Duration::MAX, ..self } == ASSUMED_PACE
+    /// Returns the pace that is assumed of a lock that declares none, given its recovery time.
+    pub fn assumed(recovery: Duration) -> Self {
+        Self {
+            recovery,
+            messages: 12,
+            repeat: Duration::from_secs(1),
+            patience: Duration::from_secs(1),
+            line: false,
+            poll: Some(Duration::from_millis(600)),
+        }
+    }
+}
+
+impl Assumption {
+    /// Returns the pace that the progress bound must allow for, if this assumption determines one.
+    pub fn pace(self) -> Option<Pace> {
+        match self {
+            TimeFor(pace) => Some(pace),
+            TimeForUndeclaredPace { recovery } => recovery.map(Pace::assumed),
+            _ => None,
+        }
     }
 }
 
 impl Promise {
     /// Returns true for the default promise of progress.
-    #[doc(hidden)]
     pub fn has_assumed_pace(&self) -> bool {
-        self.assumes.iter().any(|it| matches!(it, TimeFor(pace) if pace.is_assumed()))
+        self.assumes.iter().any(|it| matches!(it, TimeForUndeclaredPace { .. }))
     }
 
     /// Fits the default promise of progress to a lease, and to the sum of all the lock's timeouts.
-    #[doc(hidden)]
     pub fn fit_to(&mut self, lease: Duration, timeouts: Duration) {
         let quick = (lease / 50).min(Duration::from_millis(20));
         // A new leader restarts the lease, and a late request can be granted once more.
@@ -66,7 +71,7 @@ impl Promise {
             SyncAtMost(quick),
             DelayAtMost(lease),
             HoldAtMost(lease / 4),
-            TimeFor(Pace { recovery, ..ASSUMED_PACE }),
+            TimeForUndeclaredPace { recovery: Some(recovery) },
         ];
         let kinds = fitted.each_ref().map(std::mem::discriminant);
         self.assumes.retain(|known| !kinds.contains(&std::mem::discriminant(known)));
@@ -87,7 +92,7 @@ const RECOVERY: [Assumption; 12] = [
     OneLockAtATime,
     ReadsAtMostPercent(0),
     ClientsAtMost(3),
-    TimeFor(ASSUMED_PACE),
+    TimeForUndeclaredPace { recovery: None },
 ];
 
 /// See [`Protocol::default_promises`].

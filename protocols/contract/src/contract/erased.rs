@@ -41,8 +41,6 @@ pub struct Erased {
     /// The name that replaces the protocol's own.
     name: Option<&'static str>,
     rules: RuleCheck,
-    skips_idle_ticks: bool,
-    loses_disks: bool,
     operator: Option<OperatorAct>,
 }
 
@@ -78,6 +76,8 @@ trait AnyProtocol: Any + Debug + Send + Sync {
     ) -> AgreementResult;
     fn specification(&self) -> Option<Specification>;
     fn is_recovered(&self, server: &ErasedNode, disk: &ErasedDisk) -> bool;
+    fn unfinished_work(&self, _: Servers<'_, Erased>, clients: &[&ErasedNode]) -> Option<String>;
+    fn is_call_timeout(&self, timer: &Value) -> bool;
     fn semantics(&self) -> Semantics;
     fn scheduler(&self) -> Scheduler;
     fn takes_sets(&self) -> bool;
@@ -189,6 +189,15 @@ impl<P: Portable> AnyProtocol for P {
         disk.typed(|disk| server.typed::<P::Server>().is_recovered_from(disk))
     }
 
+    fn unfinished_work(&self, all: Servers<'_, Erased>, clients: &[&ErasedNode]) -> Option<String> {
+        let clients = Vec::from_iter(clients.iter().map(|client| client.typed()));
+        Protocol::unfinished_work(self, Servers::of_states(&TypedServers(all)), &clients)
+    }
+
+    fn is_call_timeout(&self, timer: &Value) -> bool {
+        Protocol::is_call_timeout(self, &timer.typed())
+    }
+
     fn semantics(&self) -> Semantics {
         Protocol::semantics(self)
     }
@@ -271,14 +280,11 @@ impl Erased {
             own: BTreeMap::new(),
             name: None,
             rules: RuleCheck::Off,
-            skips_idle_ticks: false,
-            loses_disks: false,
             operator: None,
         }
     }
 
     /// Checks each step of its servers against their [specification](super::specification), if they have one.
-    #[doc(hidden)]
     #[must_use]
     pub fn checking_steps(self) -> Self {
         let followed = |_| RuleCheck::Followed(Arc::default());
@@ -287,31 +293,15 @@ impl Erased {
 
     /// Returns the cases of the rules that this value and its clones have exercised, if they
     /// [check steps](Self::checking_steps).
-    #[doc(hidden)]
     pub fn rule_coverage(&self) -> Option<&Coverage> {
         self.rules.coverage()
     }
 
-    /// See [`Protocol::loses_disks`].
-    #[doc(hidden)]
-    #[must_use]
-    pub fn losing_disks(self) -> Self {
-        Self { loses_disks: true, ..self }
-    }
-
     /// Lets an operator act on each client that begins a release. The operator's requests are
     /// messages like any other, so a model delivers them at any later time, or never.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_an_operator(self, act: OperatorAct) -> Self {
         Self { operator: Some(act), ..self }
-    }
-
-    /// See [`Protocol::skips_idle_ticks`].
-    #[doc(hidden)]
-    #[must_use]
-    pub fn skipping_idle_ticks(self) -> Self {
-        Self { skips_idle_ticks: true, ..self }
     }
 
     /// Renames the protocol, for example after the product that it models.
@@ -475,12 +465,12 @@ impl Protocol for Erased {
         self.usual.specification()
     }
 
-    fn skips_idle_ticks(&self) -> bool {
-        self.skips_idle_ticks
+    fn unfinished_work(&self, all: Servers<'_, Self>, clients: &[&ErasedNode]) -> Option<String> {
+        self.usual.unfinished_work(all, clients)
     }
 
-    fn loses_disks(&self) -> bool {
-        self.loses_disks
+    fn is_call_timeout(&self, timer: &Value) -> bool {
+        self.usual.is_call_timeout(timer)
     }
 
     fn semantics(&self) -> Semantics {

@@ -343,7 +343,7 @@ pub enum WorkEvent {
 }
 
 /// Something that the host does to a node.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum HostEvent {
     /// The node starts or restarts.
     Started(Incarnation),
@@ -354,11 +354,26 @@ pub enum HostEvent {
     /// The node resumes after a pause.
     Resumed,
     /// A fault starts to affect the node, its clock, its disk or one of its links.
-    Afflicted,
-    /// Such a fault ends. There is one for each [`Afflicted`](Self::Afflicted).
-    Relieved,
+    FaultStarted,
+    /// Such a fault ends. There is one for each [`FaultStarted`](Self::FaultStarted).
+    FaultEnded,
     /// All faults of the run are healed. Reported once, at the storage.
     Healed,
+}
+
+/// Writes the names that trace files use.
+impl std::fmt::Debug for HostEvent {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self {
+            Self::Started(incarnation) => return write!(f, "Started({incarnation:?})"),
+            Self::Crashed => "Crashed",
+            Self::Paused => "Paused",
+            Self::Resumed => "Resumed",
+            Self::FaultStarted => "Afflicted",
+            Self::FaultEnded => "Relieved",
+            Self::Healed => "Healed",
+        })
+    }
 }
 
 /// An event and the node at which it occurred.
@@ -468,7 +483,7 @@ pub enum Trigger {
 
 impl Trigger {
     /// Returns true if the event occurs at a server: a lease event, a milestone or a new leader.
-    pub fn is_told_by_servers(self) -> bool {
+    pub fn is_reported_by_servers(self) -> bool {
         match self {
             Self::Leads
             | Self::LeaseGranted

@@ -26,7 +26,7 @@ impl<N: Node> Default for Machine<N> {
 
 impl<N: Node> Machine<N> {
     /// Creates a machine that is down, with this durable content on its disk.
-    pub fn with_disk(disk: N::Disk) -> Self {
+    pub(crate) fn with_disk(disk: N::Disk) -> Self {
         Self { durable: disk, ..Self::default() }
     }
 
@@ -38,6 +38,11 @@ impl<N: Node> Machine<N> {
     /// Returns the node's state, to step it; `None` while it is down.
     pub fn node_mut(&mut self) -> Option<&mut N> {
         self.node.as_mut()
+    }
+
+    /// Returns the incarnation of its latest process.
+    pub fn incarnation(&self) -> Incarnation {
+        self.incarnation
     }
 
     /// Builds the node from everything on its disk, synced or not, and returns the new incarnation.

@@ -53,19 +53,22 @@ pub trait Node: Clone + Eq + Hash + Debug + Send + Sync + 'static {
     }
 
     /// Returns the first rule of the server's [specification](super::specification) that a step breaks.
-    #[doc(hidden)]
+    /// Called only if the lock [declares](super::Protocol::specification) one.
     fn broken_rule(_: &super::specification::Step<'_, Self>) -> Option<&'static str> {
         None
     }
 
-    /// Returns true if its steps are checked, and one of them has broken a rule.
-    #[doc(hidden)]
+    /// Returns true if its steps are checked, and one of them has broken a rule. The checker's
+    /// wrapper of a server implements this; a lock keeps the default.
     fn has_broken_a_rule(&self) -> bool {
         false
     }
 
-    /// Returns false if a server that was just created from this disk does not match it.
-    #[doc(hidden)]
+    /// Stops checking its steps. Only the checker's wrapper of a server implements this.
+    fn stop_checking_rules(&mut self) {}
+
+    /// Returns false if a server that was just created from this disk does not match it. Called
+    /// only if the lock [declares](super::Protocol::specification) a specification.
     fn is_recovered_from(&self, _: &Self::Disk) -> bool {
         true
     }

@@ -52,7 +52,6 @@ thread_local! {
 }
 
 /// Declares that this thread copies no node, so that a long run needs no memory for histories.
-#[doc(hidden)]
 pub fn forgo_node_copies() {
     RECORDS_INPUTS.set(false);
 }

@@ -113,6 +113,13 @@ pub enum Assumption {
     ClientsAtMost(u32),
     /// The progress bound is long enough for a lock with this pace.
     TimeFor(Pace),
+    /// The progress bound is long enough for a lock that declares no pace, and clients keep
+    /// requesting every lock. Only the default promise of progress assumes this.
+    TimeForUndeclaredPace {
+        /// The recovery time that follows from the lock's lease. Without a known lease, no scenario
+        /// satisfies the assumption.
+        recovery: Option<Duration>,
+    },
     /// Servers can keep up when each client sends a request at this interval. Otherwise their
     /// queues grow without bound.
     TimeForQuestions(Duration),
@@ -147,24 +154,24 @@ pub struct Pace {
 impl fmt::Display for Assumption {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::ClientPauseAtMost(most) => write!(f, "no client pauses for over {most:?}"),
-            Self::ServerPauseAtMost(most) => write!(f, "no server pauses for over {most:?}"),
-            Self::SyncAtMost(most) => write!(f, "no sync takes over {most:?}"),
-            Self::DelayAtMost(most) => write!(f, "no message takes over {most:?}"),
-            Self::UsualDelayAtMost(most) => {
-                write!(f, "the typical message delay is at most {most:?}")
+            Self::ClientPauseAtMost(max) => write!(f, "no client pauses for over {max:?}"),
+            Self::ServerPauseAtMost(max) => write!(f, "no server pauses for over {max:?}"),
+            Self::SyncAtMost(max) => write!(f, "no sync takes over {max:?}"),
+            Self::DelayAtMost(max) => write!(f, "no message takes over {max:?}"),
+            Self::UsualDelayAtMost(max) => {
+                write!(f, "the typical message delay is at most {max:?}")
             }
             Self::ClockRateWithinPercent(percent) => {
                 write!(f, "clock drift is within {percent} %")
             }
             Self::ClocksJumpAtMost(Duration::ZERO) => f.write_str("no clock jumps"),
-            Self::ClocksJumpAtMost(most) => write!(f, "clocks jump by no more than {most:?}"),
+            Self::ClocksJumpAtMost(max) => write!(f, "clocks jump by no more than {max:?}"),
             Self::DisksKeepSyncedWrites => f.write_str("no synced write is lost"),
             Self::DisksKeepUnsyncedWrites => f.write_str("no write is lost"),
             Self::ServersStayUp => f.write_str("no server crashes"),
             Self::ServersGoneAtMost(0) => f.write_str("no server stays down permanently"),
-            Self::ServersGoneAtMost(most) => {
-                write!(f, "at most {most} servers stay down permanently")
+            Self::ServersGoneAtMost(max) => {
+                write!(f, "at most {max} servers stay down permanently")
             }
             Self::ClientsStayUp => f.write_str("no client crashes"),
             Self::ClientsComeBack => f.write_str("no client stays down permanently"),
@@ -172,14 +179,14 @@ impl fmt::Display for Assumption {
                 f.write_str("no client loses a write that it synced")
             }
             Self::ClientClocksJumpAtMost(Duration::ZERO) => f.write_str("no client clock jumps"),
-            Self::ClientClocksJumpAtMost(most) => {
-                write!(f, "client clocks jump by no more than {most:?}")
+            Self::ClientClocksJumpAtMost(max) => {
+                write!(f, "client clocks jump by no more than {max:?}")
             }
             Self::NoPartition => f.write_str("no link is cut"),
             Self::NoReset => f.write_str("no connection is reset"),
             Self::NoLoss => f.write_str("no message is lost"),
-            Self::UsualLossAtMostPercent(most) => {
-                write!(f, "the base loss rate of each link is at most {most} %")
+            Self::UsualLossAtMostPercent(max) => {
+                write!(f, "the base loss rate of each link is at most {max} %")
             }
             Self::NoDuplication => f.write_str("no message is duplicated"),
             Self::StorageKeepsWrites => f.write_str("the storage loses no write"),
@@ -189,21 +196,25 @@ impl fmt::Display for Assumption {
             Self::FencingAtLeast(Fencing::ReadsAndWrites) => {
                 f.write_str("the storage fences reads and writes")
             }
-            Self::HoldAtMost(most) => write!(f, "no lock is held for over {most:?}"),
+            Self::HoldAtMost(max) => write!(f, "no lock is held for over {max:?}"),
             Self::OneLockAtATime => {
                 f.write_str("no client holds a lock while it waits for another")
             }
             Self::ReadsAtMostPercent(0) => f.write_str("every critical section writes"),
-            Self::ReadsAtMostPercent(most) => {
-                write!(f, "at most {most} % of critical sections are read-only")
+            Self::ReadsAtMostPercent(max) => {
+                write!(f, "at most {max} % of critical sections are read-only")
             }
-            Self::ClientsAtMost(most) => write!(f, "at most {most} clients contend"),
+            Self::ClientsAtMost(max) => write!(f, "at most {max} clients contend"),
             Self::TimeFor(pace) => write!(f, "the progress bound allows for {pace}"),
+            Self::TimeForUndeclaredPace { .. } => f.write_str(
+                "the progress bound allows for three leases and half a minute, and for each \
+                 client's turn",
+            ),
             Self::TimeForQuestions(every) => {
                 write!(f, "servers can handle one request per client every {every:?}")
             }
-            Self::ServiceTimeAtMost(most) => {
-                write!(f, "a server processes a message within {most:?}")
+            Self::ServiceTimeAtMost(max) => {
+                write!(f, "a server processes a message within {max:?}")
             }
             Self::NoSessionEnded => f.write_str("no operator terminates a session"),
             Self::NoLockDeleted => f.write_str("no operator deletes a lock"),

@@ -126,22 +126,22 @@ pub trait Protocol: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static {
         AgreementResult::NothingToAgree
     }
 
-    /// Returns `None` unless the servers follow a [specification](super::specification) with these
-    /// settings.
-    #[doc(hidden)]
+    /// Returns what is known about the [rules](super::specification) that each step of a server must
+    /// follow with these settings. Only a lock that implements [`Node::broken_rule`] overrides this.
     fn specification(&self) -> Option<super::specification::Specification> {
         None
     }
 
-    /// Returns true if the model checker fires a server's periodic timer until it has an effect.
-    #[doc(hidden)]
-    fn skips_idle_ticks(&self) -> bool {
-        false
+    /// Describes work that the nodes must have finished by now, such as granting a free lock to a
+    /// waiter. The model checker asks whenever no message is in flight, provided that none was lost
+    /// and no node has crashed. An answer violates `progress`, even if a timer would finish the work.
+    fn unfinished_work(&self, _: Servers<'_, Self>, _clients: &[&Self::Client]) -> Option<String> {
+        None
     }
 
-    /// Returns true if, in the model checker, a server that loses power also loses its whole disk.
-    #[doc(hidden)]
-    fn loses_disks(&self) -> bool {
+    /// Returns true if a client gives up an acquire or a release when this timer fires. The model
+    /// checker requires that calls complete without these timers, which could hide a lost wake-up.
+    fn is_call_timeout(&self, _: &<Self::Client as Node>::Timer) -> bool {
         false
     }
 

@@ -18,7 +18,6 @@ pub use step::{Part, Step};
 
 /// What is known about the rules that a lock's servers follow.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Specification {
     /// The rules apply, but the lock has no tokens, or the proof does not cover its tokens.
     Checked,
@@ -29,4 +28,4 @@ pub enum Specification {
 }
 
 /// The rule that a restart must follow. The proofs assume it in their model of a crash.
-pub const RECOVERY_RULE: &str = "a restarted server recovers exactly what is on its disk";
+pub(crate) const RECOVERY_RULE: &str = "a restarted server recovers exactly what is on its disk";

@@ -36,7 +36,8 @@ impl<T: Serializable> Codec<T> for Postcard {
 /// the `Debug` form of the value.
 ///
 /// ```
-/// use locklab_contract::contract::Wire;
+/// # use locklab_contract as locklab;
+/// use locklab::contract::Wire;
 ///
 /// // A float is neither `Eq` nor `Hash`.
 /// let message: Wire<Option<f64>> = Wire::new(&Some(0.5));

@@ -9,8 +9,7 @@
 mod tests;
 
 use crate::contract::Side;
-use crate::text::UsageError;
-use crate::text::parse_duration;
+use crate::text::{UsageError, parse_duration};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -42,6 +41,28 @@ pub struct Setting {
     pub read_by: Option<Side>,
 }
 
+/// A setting with which a lock cannot be built.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("`{key}` {reason}")]
+pub struct InvalidSetting {
+    /// The key of the setting.
+    pub key: String,
+    /// The problem, worded to follow the key in a sentence.
+    pub reason: String,
+}
+
+impl InvalidSetting {
+    /// Rejects the value of a key.
+    pub fn new(key: &str, reason: impl Into<String>) -> Self {
+        Self { key: key.to_owned(), reason: reason.into() }
+    }
+
+    /// Rejects the number of servers.
+    pub fn servers(reason: impl Into<String>) -> Self {
+        Self::new("servers", reason)
+    }
+}
+
 /// The values that a setting takes.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
@@ -49,16 +70,20 @@ pub enum Values {
     /// A duration, written as text: `250ms`, `15s`, `1m 30s`.
     Duration {
         /// The shortest.
-        least: String,
+        #[serde(rename = "least")]
+        min: String,
         /// The longest.
-        most: String,
+        #[serde(rename = "most")]
+        max: String,
     },
     /// A whole number.
     Number {
         /// The smallest.
-        least: u64,
+        #[serde(rename = "least")]
+        min: u64,
         /// The largest.
-        most: u64,
+        #[serde(rename = "most")]
+        max: u64,
     },
     /// `true` or `false`.
     Flag,
@@ -69,8 +94,8 @@ pub enum Values {
 impl fmt::Display for Values {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Duration { least, most } => write!(f, "a duration from {least} to {most}"),
-            Self::Number { least, most } => write!(f, "an integer from {least} to {most}"),
+            Self::Duration { min, max } => write!(f, "a duration from {min} to {max}"),
+            Self::Number { min, max } => write!(f, "an integer from {min} to {max}"),
             Self::Flag => f.write_str("true or false"),
             Self::Word(words) => {
                 let quoted: Vec<String> = words.iter().map(|word| format!("\"{word}\"")).collect();
@@ -89,13 +114,13 @@ impl Values {
     pub fn check(&self, value: &Value) -> Result<(), UsageError> {
         let wrong = || Err(format!("is {value}, but must be {self}").into());
         match (self, value) {
-            (Self::Duration { least, most }, Value::String(text)) => {
+            (Self::Duration { min, max }, Value::String(text)) => {
                 let bound = |text: &str| parse_duration(text).expect("bounds are durations");
                 let found = parse_duration(text)?;
-                if found < bound(least) || found > bound(most) { wrong() } else { Ok(()) }
+                if found < bound(min) || found > bound(max) { wrong() } else { Ok(()) }
             }
-            (Self::Number { least, most }, Value::Number(number)) => match number.as_u64() {
-                Some(number) if (*least..=*most).contains(&number) => Ok(()),
+            (Self::Number { min, max }, Value::Number(number)) => match number.as_u64() {
+                Some(number) if (*min..=*max).contains(&number) => Ok(()),
                 _ => wrong(),
             },
             (Self::Duration { .. }, Value::Number(number)) => {
@@ -163,10 +188,11 @@ fn settings_in(
 /// # Errors
 ///
 /// Returns the key of an invalid value, and the reason.
-pub fn configured<T: Configurable>(
+#[cfg(test)]
+pub(crate) fn configured<T: Configurable>(
     usual: &T,
     values: &Map<String, Value>,
-) -> Result<T, (String, String)> {
+) -> Result<T, InvalidSetting> {
     configured_with(usual, &settings(usual), values)
 }
 
@@ -175,9 +201,9 @@ pub(super) fn configured_with<T: Configurable>(
     usual: &T,
     known: &[Setting],
     values: &Map<String, Value>,
-) -> Result<T, (String, String)> {
+) -> Result<T, InvalidSetting> {
     let all = overwritten(fields(usual), known, values)?;
-    serde_json::from_value(all).map_err(|error| (String::new(), error.to_string()))
+    serde_json::from_value(all).map_err(|error| InvalidSetting::new("", error.to_string()))
 }
 
 /// Validates each value against its setting, and returns the lock's fields with the values applied.
@@ -185,12 +211,12 @@ fn overwritten(
     mut all: Map<String, Value>,
     known: &[Setting],
     values: &Map<String, Value>,
-) -> Result<Value, (String, String)> {
+) -> Result<Value, InvalidSetting> {
     for (key, value) in values {
         let Some(setting) = known.iter().find(|setting| setting.key == *key) else {
-            return Err((key.clone(), "is not a setting of this lock".to_owned()));
+            return Err(InvalidSetting::new(key, "is not a setting of this lock"));
         };
-        setting.values.check(value).map_err(|why| (key.clone(), why.into()))?;
+        setting.values.check(value).map_err(|why| InvalidSetting::new(key, why))?;
         all.insert(key.clone(), value.clone());
     }
     Ok(Value::Object(all))
@@ -214,12 +240,12 @@ fn shown(value: Option<&Value>) -> String {
 
 /// Returns the values that a property of a schema takes.
 fn values(property: &Value) -> Option<Values> {
-    if let (Some(least), Some(most)) = (property.get("least"), property.get("most")) {
+    if let (Some(min), Some(max)) = (property.get("least"), property.get("most")) {
         let text = |value: &Value| value.as_str().map(str::to_owned);
-        return Some(Values::Duration { least: text(least)?, most: text(most)? });
+        return Some(Values::Duration { min: text(min)?, max: text(max)? });
     }
-    if let (Some(least), Some(most)) = (property.get("minimum"), property.get("maximum")) {
-        return Some(Values::Number { least: least.as_u64()?, most: most.as_u64()? });
+    if let (Some(min), Some(max)) = (property.get("minimum"), property.get("maximum")) {
+        return Some(Values::Number { min: min.as_u64()?, max: max.as_u64()? });
     }
     if property.get("type").and_then(Value::as_str) == Some("boolean") {
         return Some(Values::Flag);

@@ -6,6 +6,7 @@
 use super::{ModelConfig, TimeBounds, TimedConfig};
 use crate::contract::{Erased, Portable, Protocol};
 use crate::system::TimerOf;
+use crate::text::UsageError;
 use std::fmt;
 use std::time::Duration;
 
@@ -69,7 +70,7 @@ pub trait ErasedBorder: fmt::Debug + Send + Sync {
     /// # Errors
     ///
     /// Fails if the lock has a fixed number of servers and this one differs.
-    fn on_servers(&mut self, servers: usize) -> Result<(), String>;
+    fn on_servers(&mut self, servers: usize) -> Result<(), UsageError>;
 
     /// Returns the configuration of the search for one combination; see [`TimedBorder::config`].
     fn erased_config(
@@ -93,12 +94,12 @@ impl<P: Portable> ErasedBorder for TimedBorder<P> {
         &self.axes
     }
 
-    fn on_servers(&mut self, servers: usize) -> Result<(), String> {
+    fn on_servers(&mut self, servers: usize) -> Result<(), UsageError> {
         if !self.chooses_servers && self.axes.servers != servers {
             let name = self.protocol();
             return Err(format!(
                 "`{name}` has no model with {servers} servers; omit `--servers` to check its default size"
-            ));
+            ).into());
         }
         self.axes.servers = servers;
         Ok(())

@@ -42,7 +42,7 @@ pub struct Bounds {
     /// The capacity of each ordered link; `u8::MAX` for no limit. Sending on a full link drops its
     /// oldest message.
     pub link_room: u8,
-    /// The number of messages in flight at once, at most [`MOST_IN_FLIGHT`].
+    /// The number of messages in flight at once, at most [`MAX_IN_FLIGHT`].
     pub in_flight: u8,
     /// Whether a zero-length timer fires within the step that arms it, so that the node cannot be
     /// paused in between. Messages can still be delayed indefinitely.
@@ -81,7 +81,7 @@ pub enum CrashingNodes {
 }
 
 /// The maximum number of messages in flight in one state.
-pub const MOST_IN_FLIGHT: usize = 24;
+pub const MAX_IN_FLIGHT: usize = 24;
 
 impl Default for Bounds {
     /// Returns bounds of two sections for each client, and a network that delays and reorders
@@ -100,7 +100,7 @@ impl Default for Bounds {
             power_failures: 0,
             in_order: false,
             link_room: u8::MAX,
-            in_flight: MOST_IN_FLIGHT as u8,
+            in_flight: MAX_IN_FLIGHT as u8,
             prompt: false,
             delays: None,
             faults: u8::MAX,

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 /// The guarantees that are checked by default. They cover the servers, the holders, the data and
 /// the tokens.
-pub const VIEWS: [Guarantee; 5] = [
+pub(crate) const VIEWS: [Guarantee; 5] = [
     Guarantee::GrantExclusion,
     Guarantee::MutualExclusion,
     Guarantee::TokenOrder,
@@ -30,7 +30,7 @@ pub const FENCING: [Guarantee; 3] =
     [Guarantee::TokenOrder, Guarantee::FencedWrites, Guarantee::NoLostUpdate];
 
 /// The goals that contention over a lock with leases must reach.
-pub const CONTENTION: [Goal; 5] = [
+pub(crate) const CONTENTION: [Goal; 5] = [
     Goal::Granted,
     Goal::Contention,
     Goal::LeaseExpired,
@@ -49,20 +49,29 @@ pub struct ModelConfig<P: Protocol> {
     pub servers: Option<String>,
     /// The limits of the search.
     pub bounds: Bounds,
+    /// Whether a server that loses power also loses its whole disk.
+    pub loses_disks: bool,
+    /// Whether a server's periodic timer fires repeatedly within one step, until it has an effect.
+    pub skips_idle_ticks: bool,
+    /// Whether client `n` requests only the locks `n` and `n + 1`.
+    pub chains_locks: bool,
+    /// The number of states, at most, from which `progress` is also checked with each tolerated
+    /// minority of the servers down for good.
+    pub minority_starts: usize,
     /// Protocol-specific limits on server state, in addition to the bounds.
     pub constraint: Option<StateConstraint<P>>,
     /// The events before the search begins.
     pub prelude: Option<Prelude<P>>,
     /// Groups of symmetric nodes. Of the states that differ only by a permutation within a group,
     /// the search expands one.
-    pub alike: Vec<Vec<NodeId>>,
+    pub symmetric_nodes: Vec<Vec<NodeId>>,
     /// The values that a clock reading can return.
     pub readings: Vec<Reading>,
     /// The guarantees to check. A path ends at the first violation.
     ///
     /// Two of them have an untimed meaning here. [`Guarantee::LeaseKept`] is mutual exclusion among
     /// clients whose leases have not expired. [`Guarantee::Progress`] requires that every pending
-    /// call can still complete once faults stop.
+    /// call completes once faults stop, and that no [work is left](Protocol::unfinished_work).
     pub watch: Vec<Guarantee>,
     /// The checked guarantees that are known to be violated in the untimed model with these faults.
     pub breaks: Vec<Guarantee>,
@@ -82,9 +91,13 @@ impl<P: Protocol> ModelConfig<P> {
             setting: SystemConfig { protocol, clients, workload: Arc::new(workload), fencing },
             servers: None,
             bounds: Bounds { acquires: sections, ..Bounds::default() },
+            loses_disks: false,
+            skips_idle_ticks: false,
+            chains_locks: false,
+            minority_starts: 300,
             constraint: None,
             prelude: None,
-            alike: Vec::new(),
+            symmetric_nodes: Vec::new(),
             readings: vec![Reading::default()],
             watch: VIEWS.to_vec(),
             breaks: vec![Guarantee::MutualExclusion],
@@ -153,6 +166,18 @@ impl<P: Protocol> ModelConfig<P> {
         self.with_timers_only().with_bounds(|bounds| (bounds.crashes, bounds.crashing) = (1, of))
     }
 
+    /// Allows one crash, in which a server can lose its whole disk, and checks only `token-order`.
+    #[must_use]
+    pub fn with_a_lost_disk(mut self) -> Self {
+        self.loses_disks = true;
+        self.bounds.crashes = 1;
+        self.bounds.power_failures = 1;
+        self.bounds.crashing = CrashingNodes::Servers;
+        self.watch = vec![Guarantee::TokenOrder];
+        self.breaks.clear();
+        self.named("the loss of one server's disk")
+    }
+
     /// Limits the acquires of each client, and of all clients together.
     #[must_use]
     pub fn with_acquires(self, each: u8, total: u8) -> Self {
@@ -180,6 +205,15 @@ impl<P: Protocol> ModelConfig<P> {
             (workload.locks, workload.locks_at_once) = (2, 2);
             (workload.order, workload.sections) = (LockOrder::Set, Some(1));
         })
+    }
+
+    /// Makes each client acquire a set of two locks once, of which it shares one with each neighbour.
+    /// The third client can then wait for the second alone, while the second waits for the first.
+    #[must_use]
+    pub fn with_overlapping_sets(self) -> Self {
+        let locks = self.setting.clients as u32 + 1;
+        let sets = Self { chains_locks: true, ..self.with_lock_sets() };
+        sets.named("overlapping sets of locks").with_workload(|workload| workload.locks = locks)
     }
 
     /// Names the settings or the workload that distinguish this configuration from the default.
@@ -229,12 +263,12 @@ impl<P: Protocol> ModelConfig<P> {
 
     /// Declares all clients symmetric, and also the servers from this number on.
     #[must_use]
-    pub fn with_alike_nodes(mut self, servers_from: usize) -> Self {
+    pub fn with_symmetric_nodes(mut self, servers_from: usize) -> Self {
         let SystemConfig { protocol, clients, .. } = &self.setting;
         let clients = (0..*clients).map(|index| NodeId::Client(ClientId::at(index)));
         let servers = servers_from.saturating_sub(1)..protocol.servers();
         let servers = servers.map(|index| NodeId::Server(ServerId::at(index)));
-        self.alike = vec![clients.collect(), servers.collect()];
+        self.symmetric_nodes = vec![clients.collect(), servers.collect()];
         self
     }
 

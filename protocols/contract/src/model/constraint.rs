@@ -42,6 +42,16 @@ pub struct Landmark<P: Protocol> {
     pub is_here: LandmarkPredicate<P>,
 }
 
+impl<P: Protocol> Landmark<P> {
+    /// Creates a landmark from its description and its condition.
+    pub fn new(
+        name: &'static str,
+        is_here: impl Fn(Servers<'_, P>) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        Self { name, is_here: Arc::new(is_here) }
+    }
+}
+
 impl<P: Protocol> fmt::Debug for Landmark<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("Landmark").field(&self.name).finish()

@@ -1,8 +1,6 @@
 //! Model configurations for type-erased protocols.
 
-use super::{
-    CrashingNodes, Landmark, ModelConfig, Prelude, PreludeStep, StateConstraint, TimedConfig,
-};
+use super::{Landmark, ModelConfig, Prelude, PreludeStage, StateConstraint, TimedConfig};
 use crate::contract::{Erased, Guarantee, Node, Portable, Servers, TypedServers, Value};
 use crate::system::{SystemConfig, SystemTimer, TimerOf};
 use std::sync::Arc;
@@ -10,7 +8,9 @@ use std::sync::Arc;
 impl<P: Portable> ModelConfig<P> {
     /// Returns the type-erased configuration. A search of it is slower but finds the same states.
     pub fn erased(&self) -> ModelConfig<Erased> {
-        let Self { setting, servers, bounds, constraint, prelude, alike, readings, .. } = self;
+        let Self {
+            setting, servers, bounds, constraint, prelude, symmetric_nodes, readings, ..
+        } = self;
         let SystemConfig { protocol, clients, workload, fencing } = setting;
         let protocol = Erased::new(protocol.clone());
         let checks_steps = self.watch.contains(&Guarantee::Agreement);
@@ -26,27 +26,17 @@ impl<P: Portable> ModelConfig<P> {
             bounds: *bounds,
             constraint: constraint.as_ref().map(StateConstraint::erased),
             prelude: prelude.as_ref().map(Prelude::erased),
-            alike: alike.clone(),
+            symmetric_nodes: symmetric_nodes.clone(),
             readings: readings.clone(),
             watch: self.watch.clone(),
             breaks: self.breaks.clone(),
+            loses_disks: self.loses_disks,
+            skips_idle_ticks: self.skips_idle_ticks,
+            chains_locks: self.chains_locks,
+            minority_starts: self.minority_starts,
             goals: self.goals.clone(),
             landmarks: self.landmarks.iter().map(Landmark::erased).collect(),
         }
-    }
-}
-
-impl ModelConfig<Erased> {
-    /// Allows one crash, in which a server can lose its whole disk, and checks only `token-order`.
-    #[must_use]
-    pub fn with_a_lost_disk(mut self) -> Self {
-        self.setting.protocol = self.setting.protocol.losing_disks();
-        self.bounds.crashes = 1;
-        self.bounds.power_failures = 1;
-        self.bounds.crashing = CrashingNodes::Servers;
-        self.watch = vec![Guarantee::TokenOrder];
-        self.breaks.clear();
-        self.named("the loss of one server's disk")
     }
 }
 
@@ -75,13 +65,12 @@ impl<P: Portable> StateConstraint<P> {
 
 impl<P: Portable> Prelude<P> {
     fn erased(&self) -> Prelude<Erased> {
-        let step = |step: &PreludeStep<P>| match step {
-            PreludeStep::Fire(node, timer) => PreludeStep::Fire(*node, erased_timer::<P>(timer)),
-            PreludeStep::Deliver { from, to } => PreludeStep::Deliver { from: *from, to: *to },
-            PreludeStep::Finds { node, whom } => PreludeStep::Finds { node: *node, whom: *whom },
-            PreludeStep::Restart(node) => PreludeStep::Restart(*node),
+        let stage = |PreludeStage { timer, links, until }: &PreludeStage<P>| PreludeStage {
+            timer: timer.as_ref().map(|(node, timer)| (*node, erased_timer::<P>(timer))),
+            links: links.clone(),
+            until: until.as_ref().map(Landmark::erased),
         };
-        Prelude { about: self.about.clone(), steps: self.steps.iter().map(step).collect() }
+        Prelude { about: self.about.clone(), stages: self.stages.iter().map(stage).collect() }
     }
 }
 

@@ -70,13 +70,13 @@ impl<P: Protocol> TimedConfig<P> {
     /// Creates the configuration of a lease-based lock with two clients that acquire it once each.
     /// `is_measured` selects the timers that determine mutual exclusion: lease expiry on the
     /// servers, and the end of the validity on the holder.
-    pub fn leased(
+    pub(crate) fn leased(
         protocol: P,
         times: TimeBounds,
         is_measured: impl Fn(&TimerOf<P>) -> bool + Send + Sync + 'static,
     ) -> Self {
         let mut untimed = ModelConfig::new(protocol, 2, 1, Fencing::None);
-        untimed = untimed.with_alike_nodes(1);
+        untimed = untimed.with_symmetric_nodes(1);
         untimed.watch = vec![Guarantee::MutualExclusion];
         untimed.breaks = Vec::new();
         // Responses from several servers can arrive in any order, so limit the search to about one

@@ -134,14 +134,12 @@ pub trait AnySystem: ServerView {
     fn kept(&self) -> usize;
 
     /// See [`Protocol::promises`].
-    #[doc(hidden)]
     fn promises(&self) -> Vec<Promise> {
         Vec::new()
     }
 
     /// Returns one of the `held` locks that a client would still trust after an isolation, given its
     /// timers with their remaining times. The client itself does not change.
-    #[doc(hidden)]
     fn kept_lock(
         &self,
         _: ClientId,

@@ -12,7 +12,6 @@ const MAX_STEPS: usize = 2_000;
 
 /// A period during which a client is partitioned, measured on its own clocks.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Isolation {
     monotonic: Reading,
     wall: Reading,

@@ -136,7 +136,7 @@ impl<P: Protocol> ClientProcess<P> {
             self.drain_client(scratch, fx);
             if !scratch.heard.is_empty() {
                 let event = scratch.heard.remove(0);
-                self.application.hear(event, &mut scratch.application);
+                self.application.on_lock_event(event, &mut scratch.application);
                 self.drain_application(scratch, fx);
             } else if !scratch.application.commands.is_empty() {
                 let command = scratch.application.commands.remove(0);

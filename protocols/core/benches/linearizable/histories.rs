@@ -11,7 +11,7 @@
 //! the lock, began to give it back, and never heard. They come well before the end, so that a search
 //! has to weigh all of them again and again.
 
-use locklab_core::id::{ClientId, Incarnation, LockId, Owner};
+use locklab_contract::id::{ClientId, Incarnation, LockId, Owner};
 use locklab_core::spec::linearizable::{History, LockAction, LockOperation, OperationOutcome};
 
 /// How many clients use the lock from the beginning to the end.

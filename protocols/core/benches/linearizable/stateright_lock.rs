@@ -1,6 +1,6 @@
 //! The plain mutex as stateright's reference object, and a history told to its tester.
 
-use locklab_core::id::Owner;
+use locklab_contract::id::Owner;
 use locklab_core::spec::linearizable::{History, LockAction, OperationOutcome};
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester, SequentialSpec};
 

@@ -5,19 +5,19 @@
 //! [`Protocol::agreement`]. It can use [`Facts`] to compare with earlier states, including those of
 //! servers that have since crashed.
 
-use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstViolation, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::verdict::Verdict;
-use crate::contract::{AgreementResult, Facts, Observation, ServerView};
-use crate::id::ServerId;
-use crate::time::Time;
+use locklab_contract::contract::{AgreementResult, Facts, Observation, ServerView};
+use locklab_contract::id::ServerId;
+use locklab_contract::time::Time;
 
 /// Watches `agreement`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub(super) struct Agreement {
     facts: Facts,
     kept: bool,
-    first_break: FirstBreak,
+    first_violation: FirstViolation,
 }
 
 impl Watches for Agreement {
@@ -29,7 +29,7 @@ impl Watches for Agreement {
         match servers.agreement(stepped, &mut self.facts) {
             AgreementResult::NothingToAgree => {}
             AgreementResult::Kept => self.kept = true,
-            AgreementResult::Broken(reason) => self.first_break.set(at, reason),
+            AgreementResult::Broken(reason) => self.first_violation.set(at, reason),
         }
     }
 }
@@ -38,21 +38,21 @@ impl Monitor for Agreement {
     fn observe(&mut self, _: Time, _: &Observation, _: &RunState) {}
 
     fn is_broken(&self) -> bool {
-        self.first_break.is_set()
+        self.first_violation.is_set()
     }
 
     fn verdict(&self, _: Time, _: &RunState) -> Verdict {
         let idle = "the servers replicated no decision";
-        self.first_break.verdict_unless((!self.kept).then_some(idle))
+        self.first_violation.verdict_unless((!self.kept).then_some(idle))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::contract::NoServer;
-    use crate::prelude::*;
     use crate::spec::{MonitorSettings, Monitors};
+    use locklab_contract::contract::NoServer;
+    use locklab_contract::prelude::*;
 
     /// A protocol without nodes, which always reports the same result.
     #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

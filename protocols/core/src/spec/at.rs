@@ -1,6 +1,6 @@
 //! Times in the reason for a violation.
 
-use crate::time::Time;
+use locklab_contract::time::Time;
 use std::fmt;
 
 /// The clause " at TIME" of a reason.

@@ -16,20 +16,20 @@
 //! when server-side ownership changes. Cycle detection starts only after some client has waited for
 //! a lock while holding another.
 
-use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstViolation, Monitor, MonitorSettings, Watches};
 use super::run_state::{ClientRecord, RunState};
 use super::verdict::Verdict;
-use crate::contract::{
+use locklab_contract::contract::{
     Event, HostEvent, LockAttempt, LockEvent, Observation, QueueEntry, Sharing, WorkEvent,
 };
-use crate::id::{ClientId, LockId, NodeId, ServerId};
-use crate::time::Time;
+use locklab_contract::id::{ClientId, LockId, NodeId, ServerId};
+use locklab_contract::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Watches `deadlock-free`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub(super) struct DeadlockFree {
-    broken: FirstBreak,
+    broken: FirstViolation,
     /// Set once a client has waited for a lock while it held another.
     entangled: bool,
     /// The queues of the servers.
@@ -45,7 +45,7 @@ impl DeadlockFree {
         if self.broken.is_set() {
             return;
         }
-        if !self.may_close(line) || !self.has_circle() {
+        if !self.may_close(line) || !self.has_cycle() {
             if !self.chained {
                 let all = self.lines.values().flatten();
                 let waiters: BTreeSet<LockAttempt> = all.map(|entry| entry.waiter).collect();
@@ -91,7 +91,7 @@ impl DeadlockFree {
     /// Returns true if some attempts wait for each other: whoever waits for nobody is taken away,
     /// with all that is waited for it, until nobody like that is left. Queues of a thousand would
     /// take too long to follow from each entry.
-    fn has_circle(&self) -> bool {
+    fn has_cycle(&self) -> bool {
         let mut waits: BTreeMap<LockAttempt, usize> = BTreeMap::new();
         let mut waiters: BTreeMap<LockAttempt, Vec<LockAttempt>> = BTreeMap::new();
         for QueueEntry { waiter, holder, .. } in self.lines.values().flatten() {
@@ -265,8 +265,8 @@ impl Monitor for DeadlockFree {
 mod tests {
     use super::super::testing::{History, is_idle};
     use super::*;
-    use crate::contract::Mode;
-    use crate::id::Owner;
+    use locklab_contract::contract::Mode;
+    use locklab_contract::id::Owner;
     use proptest::collection::vec;
     use proptest::prelude::*;
 
@@ -281,7 +281,7 @@ mod tests {
     fn two_clients_that_wait_for_each_other_break_it() {
         let history = each_holds_one().acquires(1, 2).at(7).acquires(2, 1);
         assert_eq!(
-            history.break_of(DeadlockFree::default()),
+            history.violation_of(DeadlockFree::default()),
             "0.007 s: c2 holds L2 and waits for L1; c1 holds L1 and waits for L2"
         );
     }
@@ -303,7 +303,7 @@ mod tests {
     fn lines_that_meet_in_a_circle_break_it() {
         let history = line(History::new(), 2, &[(1, 1, 2)]).at(7);
         assert_eq!(
-            line(history, 3, &[(2, 1, 1)]).break_of(DeadlockFree::default()),
+            line(history, 3, &[(2, 1, 1)]).violation_of(DeadlockFree::default()),
             "0.007 s: c2 waits for L1 at s3, where c1 owns it; c1 waits for L1 at s2, where c2 owns it"
         );
     }
@@ -323,7 +323,7 @@ mod tests {
     fn a_circle_of_three_breaks_it() {
         let history = each_holds_one().acquires(1, 2).acquires(3, 1).at(7).acquires(2, 3);
         assert_eq!(
-            history.break_of(DeadlockFree::default()),
+            history.violation_of(DeadlockFree::default()),
             "0.007 s: c2 holds L2 and waits for L3; c3 holds L3 and waits for L1; \
              c1 holds L1 and waits for L2"
         );
@@ -402,7 +402,7 @@ mod tests {
                 };
                 let line: Vec<QueueEntry> = line.into_iter().filter_map(entry).collect();
                 monitor.queue(Time::ZERO, ServerId(server), &line);
-                prop_assert_eq!(monitor.is_broken(), monitor.has_circle());
+                prop_assert_eq!(monitor.is_broken(), monitor.has_cycle());
                 if monitor.is_broken() {
                     break;
                 }

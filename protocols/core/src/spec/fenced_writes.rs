@@ -5,19 +5,19 @@
 //! unfenced storage it uses the tokens that were sent with the writes.
 
 use super::at::At;
-use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstViolation, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
-use crate::contract::{Event, Observation, StorageEvent};
-use crate::id::{LockId, Owner, Token};
-use crate::time::Time;
+use locklab_contract::contract::{Event, Observation, StorageEvent};
+use locklab_contract::id::{LockId, Owner, Token};
+use locklab_contract::time::Time;
 use std::cmp::Ordering;
 
 /// Watches `fenced-writes`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub(super) struct FencedWrites {
-    broken: FirstBreak,
+    broken: FirstViolation,
     /// The largest token applied to each resource, its owner, and the time of its first operation.
     newest: Table<Option<(Token, Owner, Time)>>,
     /// Set once operations with tokens from two owners were applied to one resource.
@@ -105,9 +105,9 @@ mod tests {
     #[test]
     fn an_older_token_after_a_newer_one_breaks_it() {
         let history =
-            History::new().at(11_000).writes(2, 1, 34, (0, 1)).at(16_000).writes(1, 1, 33, (0, 2));
+            History::new().at(11_000).writes(2, 1, 34, 0, 1).at(16_000).writes(1, 1, 33, 0, 2);
         assert_eq!(
-            history.break_of(FencedWrites::default()),
+            history.violation_of(FencedWrites::default()),
             "16.000 s: the storage accepted c1's token 33 for L1, although it had already accepted \
              c2's token 34 at 11.000 s"
         );
@@ -115,17 +115,17 @@ mod tests {
 
     #[test]
     fn a_read_raises_the_fence_too() {
-        let history = History::new().reads(2, 1, 34).writes(1, 1, 33, (0, 1));
+        let history = History::new().reads(2, 1, 34).writes(1, 1, 33, 0, 1);
         assert!(history.judge(FencedWrites::default()).is_broken());
-        let history = History::new().writes(2, 1, 34, (0, 1)).reads(1, 1, 33);
+        let history = History::new().writes(2, 1, 34, 0, 1).reads(1, 1, 33);
         assert!(history.judge(FencedWrites::default()).is_broken());
     }
 
     #[test]
     fn one_token_from_two_owners_breaks_it() {
-        let history = History::new().writes(1, 1, 34, (0, 1)).at(5).writes(2, 1, 34, (1, 2));
+        let history = History::new().writes(1, 1, 34, 0, 1).at(5).writes(2, 1, 34, 1, 2);
         assert_eq!(
-            history.break_of(FencedWrites::default()),
+            history.violation_of(FencedWrites::default()),
             "0.005 s: the storage accepted c2's token 34 for L1, although it had already \
              accepted the same token from c1 at 0.000 s"
         );
@@ -135,10 +135,10 @@ mod tests {
     fn growing_tokens_and_repeated_ones_of_one_owner_are_fine() {
         let history = History::new()
             .reads(1, 1, 33)
-            .writes(1, 1, 33, (0, 1))
+            .writes(1, 1, 33, 0, 1)
             .reads(2, 1, 34)
-            .writes(2, 1, 34, (1, 2))
-            .writes(1, 2, 7, (0, 1));
+            .writes(2, 1, 34, 1, 2)
+            .writes(1, 2, 7, 0, 1);
         assert_eq!(history.judge(FencedWrites::default()), Verdict::Held);
     }
 
@@ -149,12 +149,12 @@ mod tests {
             other => panic!("{other:?}"),
         };
         let bare =
-            History::new().reads(1, 1, None).writes(1, 1, None, (0, 1)).writes(2, 1, None, (1, 2));
+            History::new().reads(1, 1, None).writes(1, 1, None, 0, 1).writes(2, 1, None, 1, 2);
         assert_eq!(reason(bare), "this lock issues no fencing tokens");
         let reads = History::new().reads(1, 1, None);
         assert_eq!(reason(reads), "the storage applied no operation with a token");
         let alone =
-            History::new().writes(1, 1, 1, (0, 1)).writes(1, 1, 2, (1, 2)).writes(2, 2, 1, (0, 1));
+            History::new().writes(1, 1, 1, 0, 1).writes(1, 1, 2, 1, 2).writes(2, 2, 1, 0, 1);
         assert!(is_idle(&alone.judge(FencedWrites::default())));
     }
 }

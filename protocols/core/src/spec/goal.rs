@@ -3,9 +3,11 @@
 #[cfg(test)]
 mod tests;
 
-use super::Goal;
-use crate::contract::{Event, HostEvent, LockEvent, Observation, StorageEvent, WorkEvent};
-use crate::id::{ClientId, LockId, NodeId};
+use locklab_contract::contract::{
+    Event, HostEvent, LockEvent, Observation, StorageEvent, WorkEvent,
+};
+use locklab_contract::goal::Goal;
+use locklab_contract::id::{ClientId, LockId, NodeId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The goals that a run has reached so far, and the state needed to detect the others.
@@ -34,7 +36,7 @@ impl Goals {
     /// Handles the next observation of the run.
     pub fn observe(&mut self, seen: &Observation) {
         match (&seen.event, seen.node) {
-            (Event::Lock(event), NodeId::Client(client)) => self.hears(client, *event),
+            (Event::Lock(event), NodeId::Client(client)) => self.on_lock_event(client, *event),
             (Event::Work(WorkEvent::Acquires { lock }), NodeId::Client(client)) => {
                 let wants = self.wants.entry(*lock).or_default();
                 wants.insert(client);
@@ -84,7 +86,7 @@ impl Goals {
         }
     }
 
-    fn hears(&mut self, client: ClientId, event: LockEvent) {
+    fn on_lock_event(&mut self, client: ClientId, event: LockEvent) {
         match event {
             LockEvent::Granted { lock, .. } => {
                 self.reached.insert(Goal::Granted);
@@ -103,7 +105,10 @@ impl Goals {
                 self.reached.insert(Goal::LossTold);
                 self.holds_no_more(client, lock);
             }
-            LockEvent::Released { outcome: crate::contract::Completion::Unknown, .. } => {
+            LockEvent::Released {
+                outcome: locklab_contract::contract::Completion::Unknown,
+                ..
+            } => {
                 self.reached.insert(Goal::UnknownOutcome);
             }
             LockEvent::Released { .. } | LockEvent::Confirmed { .. } => {}

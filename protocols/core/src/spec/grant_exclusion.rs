@@ -9,18 +9,18 @@
 
 use super::at::At;
 use super::modes::keeps_out;
-use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstViolation, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
-use crate::contract::{Event, Mode, Observation, Sharing};
-use crate::id::{LockId, Owner};
-use crate::time::Time;
+use locklab_contract::contract::{Event, Mode, Observation, Sharing};
+use locklab_contract::id::{LockId, Owner};
+use locklab_contract::time::Time;
 
 /// Watches `grant-exclusion`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub(super) struct GrantExclusion {
-    broken: FirstBreak,
+    broken: FirstViolation,
     /// The first owner of each lock.
     first: Table<Option<Owner>>,
     /// Set once some lock had two owners, one after the other or at once.
@@ -106,7 +106,7 @@ mod tests {
     fn two_owners_at_once_break_it() {
         let history = History::new().owners(1, [1]).at(12).owners(1, [1, 2]);
         assert_eq!(
-            history.break_of(GrantExclusion::default()),
+            history.violation_of(GrantExclusion::default()),
             "0.012 s: the servers record c1 and c2 as simultaneous owners of L1 at 0.012 s"
         );
     }
@@ -116,9 +116,10 @@ mod tests {
         let dead = History::new().owner(1);
         let history = History::new().owners(1, [1]).crashes(1).starts(1);
         let owners = vec![dead, history.owner(1)];
-        let lock = crate::id::LockId(1);
-        let history = history.see(crate::id::ServerId(1), Event::Owners { lock, owners });
-        let reason = history.break_of(GrantExclusion::default());
+        let lock = locklab_contract::id::LockId(1);
+        let history =
+            history.see(locklab_contract::id::ServerId(1), Event::Owners { lock, owners });
+        let reason = history.violation_of(GrantExclusion::default());
         assert!(reason.contains("c1 and c1'2"), "{reason}");
     }
 
@@ -146,7 +147,7 @@ mod tests {
             let owner = |(client, mode): &(u32, Mode)| (history.owner(*client), *mode);
             let owners = clients.iter().map(owner).collect();
             let event = Event::Modes { lock: LockId(1), owners };
-            history.see(crate::id::ServerId(1), event).judge(GrantExclusion::default())
+            history.see(locklab_contract::id::ServerId(1), event).judge(GrantExclusion::default())
         };
         let (read, write) = (Mode::READ, Mode::Exclusive);
         assert!(is_idle(&owned(&[(1, read), (2, read)])));

@@ -18,7 +18,7 @@
 //! point.
 //!
 //! Servers report the leases that they grant, but are themselves under test. A reported lease that is
-//! shorter than the [configured one](crate::contract::Protocol::configured_lease) therefore counts
+//! shorter than the [configured one](locklab_contract::contract::Protocol::configured_lease) therefore counts
 //! as the configured one.
 //!
 //! A pause or a slow disk can delay a server's report, so a lease counts from the
@@ -38,21 +38,21 @@ mod troubled_nodes;
 
 use self::peers::dropped_by_peer;
 use self::troubled_nodes::TroubledNodes;
-use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstViolation, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
-use crate::contract::{
+use locklab_contract::contract::{
     Event, HostEvent, LeaseEvent, LockEvent, Observation, ServerView, SessionEvent, WorkEvent,
 };
-use crate::id::{ClientId, LockId, NodeId, Owner, ServerId};
-use crate::time::Time;
+use locklab_contract::id::{ClientId, LockId, NodeId, Owner, ServerId};
+use locklab_contract::time::Time;
 use std::time::Duration;
 
 /// Watches `lease-kept`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct LeaseKept {
-    broken: FirstBreak,
+    broken: FirstViolation,
     renewals: Renewals,
     /// The configured lease, or zero if the lock has none. Unset until the first step of a server.
     configured: Option<Duration>,
@@ -168,7 +168,7 @@ impl LeaseKept {
     /// Creates a monitor for a lock that renews its leases by itself, or for one that does not.
     pub(super) fn with_renewals(renews: bool) -> Self {
         Self {
-            broken: FirstBreak::default(),
+            broken: FirstViolation::default(),
             renewals: if renews { Renewals::SinceGrant } else { Renewals::Never },
             configured: None,
             troubled: TroubledNodes::default(),

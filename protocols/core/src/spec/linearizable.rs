@@ -58,38 +58,28 @@
 mod cases;
 mod depth_first;
 mod direct;
-mod edn;
 mod explain;
 mod history;
-mod json;
-mod json_records;
 mod log;
 mod mutex;
 mod observations;
-mod porcupine;
 mod recorder;
 mod search;
 mod semantics;
-mod source;
 #[cfg(test)]
 mod tests;
 
-pub use edn::{EdnError, EdnProblem, parse_edn, read_edn};
 pub use history::{History, LockAction, LockOperation, OperationOutcome};
-pub use json::{JsonError, JsonProblem, read_json_lines, write_json_lines};
-pub use json_records::{JsonFields, JsonRecords};
 pub use log::HistoryLog;
 pub use mutex::MutexSemantics;
-pub use porcupine::{parse_porcupine, read_porcupine};
 pub use recorder::Recorder;
 pub use semantics::{LockSemantics, UnknownSemantics};
-pub use source::{SourceError, SourceEvent, SourceHistory, SourceOperation, TimeParser};
 
-use crate::id::LockId;
 use depth_first::{BudgetExceeded, DepthFirst};
 use direct::Swept;
 use explain::{Cause, Facts, FailingOperation};
 use history::Layout;
+use locklab_contract::id::LockId;
 use search::{Search, Stop};
 
 /// The step limit of a search. Each step does bounded work, so this also bounds the time, and
@@ -159,7 +149,7 @@ pub fn check(
     let semantics = semantics.into();
     let layout = match history.layout(semantics.mutex()) {
         Ok(layout) => layout,
-        Err(reason) => return HistoryVerdict::Unknown { reason },
+        Err(malformed) => return HistoryVerdict::Unknown { reason: malformed.to_string() },
     };
     let swept = match semantics {
         LockSemantics::Mutex(_) | LockSemantics::Semaphore { .. } => {
@@ -180,7 +170,7 @@ pub fn check(
         let search = DepthFirst::new(history, &layout, semantics);
         for lock in swept.handed_over {
             let end = found.broken.map_or(layout.events.len(), |(position, _)| position);
-            match search.first_break(lock, end, budget.steps) {
+            match search.first_violation(lock, end, budget.steps) {
                 Ok(None) => {}
                 Ok(Some((position, cause))) => {
                     let told = cause_in_words(history, &layout, semantics, lock, position);
@@ -231,7 +221,7 @@ pub fn check_by_search(
 ) -> HistoryVerdict {
     let layout = match history.layout(semantics) {
         Ok(layout) => layout,
-        Err(reason) => return HistoryVerdict::Unknown { reason },
+        Err(malformed) => return HistoryVerdict::Unknown { reason: malformed.to_string() },
     };
     let all: Vec<u32> = (0..).take(layout.locks.len()).collect();
     let found = search_locks(history, &layout, semantics, budget, &all, layout.events.len());

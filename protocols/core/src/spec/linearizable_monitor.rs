@@ -37,16 +37,16 @@ use self::late_copies::LateCopies;
 use self::leaders::Leaders;
 use self::lost_lease::LostLease;
 use super::linearizable::{self, Budget, HistoryVerdict, LockAction, OperationOutcome, Recorder};
-use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstViolation, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
-use crate::contract::{
+use locklab_contract::contract::{
     Completion, Event, HostEvent, LeaseEvent, LockEvent, Mode, Observation, Role, Semantics,
     ServerView, Sharing, WorkEvent,
 };
-use crate::id::{ClientId, LockId, NodeId, Owner, ServerId};
-use crate::time::Time;
+use locklab_contract::id::{ClientId, LockId, NodeId, Owner, ServerId};
+use locklab_contract::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The first id in the order of nodes, where a range over all nodes starts.
@@ -62,7 +62,7 @@ pub(super) struct Linearizable {
     leases: BTreeMap<(LockId, NodeId), (Owner, bool)>,
     leaders: Leaders,
     /// The first change of a server's account that no process called for.
-    unasked: FirstBreak,
+    unasked: FirstViolation,
     /// The first owner that was granted each lock.
     first: Table<Option<Owner>>,
     /// Set once some lock was granted to two owners, or again to an owner that had lost it.
@@ -98,7 +98,7 @@ impl Linearizable {
             reentrant,
             leases: BTreeMap::new(),
             leaders: Leaders::default(),
-            unasked: FirstBreak::default(),
+            unasked: FirstViolation::default(),
             first: Table::default(),
             contended: false,
             lost: BTreeMap::new(),
@@ -179,7 +179,7 @@ impl Linearizable {
         self.recorder.lease_ended(owner, lock, at.0);
     }
 
-    fn told(&mut self, at: Time, process: Owner, event: LockEvent, run: &RunState) {
+    fn on_lock_event(&mut self, at: Time, process: Owner, event: LockEvent, run: &RunState) {
         let (lock, outcome) = match event {
             LockEvent::Granted { lock, token } => {
                 self.late_copies.granted(at, process.client);
@@ -335,7 +335,7 @@ impl Monitor for Linearizable {
                 self.works(at, run.life(client), *event, run);
             }
             (Event::Lock(event), NodeId::Client(client)) => {
-                self.told(at, run.life(client), *event, run);
+                self.on_lock_event(at, run.life(client), *event, run);
             }
             (Event::Host(HostEvent::Crashed), NodeId::Client(client)) => {
                 self.crashed(at, client, run);

@@ -4,8 +4,10 @@
 //! that mode once granted. The servers [report](Event::Modes) the modes of the owners that they
 //! record.
 
-use crate::contract::{Event, HostEvent, LockEvent, Mode, Observation, Sharing, WorkEvent};
-use crate::id::{ClientId, LockId, NodeId};
+use locklab_contract::contract::{
+    Event, HostEvent, LockEvent, Mode, Observation, Sharing, WorkEvent,
+};
+use locklab_contract::id::{ClientId, LockId, NodeId};
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 

@@ -2,9 +2,9 @@
 
 use super::run_state::RunState;
 use super::verdict::Verdict;
-use crate::contract::{Observation, Semantics, ServerView};
-use crate::id::ServerId;
-use crate::time::Time;
+use locklab_contract::contract::{Observation, Semantics, ServerView};
+use locklab_contract::id::ServerId;
+use locklab_contract::time::Time;
 use std::time::Duration;
 
 /// The settings of a run on which the verdicts of its monitors depend.
@@ -76,9 +76,9 @@ impl<M: Monitor> Monitor for Option<M> {
 
 /// The first violation of a guarantee, if any.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub(super) struct FirstBreak(Option<Box<(Time, String)>>);
+pub(super) struct FirstViolation(Option<Box<(Time, String)>>);
 
-impl FirstBreak {
+impl FirstViolation {
     /// Remembers a break, unless there was one before.
     #[cold]
     pub(super) fn set(&mut self, at: Time, reason: String) {

@@ -6,9 +6,9 @@ use super::monitor::{Monitor, MonitorSettings, Watches};
 use super::no_double_run::{JobCounts, NoDoubleRun};
 use super::run_state::RunState;
 use super::verdict::Verdict;
-use crate::contract::{Guarantee, Observation, Semantics, ServerView};
-use crate::id::{NodeId, ServerId};
-use crate::time::Time;
+use locklab_contract::contract::{Guarantee, Observation, Semantics, ServerView};
+use locklab_contract::id::{NodeId, ServerId};
+use locklab_contract::time::Time;
 use std::collections::BTreeMap;
 
 /// Defines [`Monitors`], given each guarantee and the module of its monitor.

@@ -9,18 +9,18 @@
 //! incompatible; on a semaphore, if no permit is left.
 
 use super::at::At;
-use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstViolation, Monitor, MonitorSettings, Watches};
 use super::run_state::{Fate, Holder, RunState};
 use super::table::Table;
 use super::verdict::Verdict;
-use crate::contract::{Event, HostEvent, LockEvent, Observation, Sharing, WorkEvent};
-use crate::id::{ClientId, LockId, NodeId};
-use crate::time::Time;
+use locklab_contract::contract::{Event, HostEvent, LockEvent, Observation, Sharing, WorkEvent};
+use locklab_contract::id::{ClientId, LockId, NodeId};
+use locklab_contract::time::Time;
 
 /// Watches `mutual-exclusion`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub(super) struct MutualExclusion {
-    broken: FirstBreak,
+    broken: FirstViolation,
     /// The first client that was granted each lock.
     first: Table<Option<ClientId>>,
     /// Set once some lock was granted to two clients, one after the other or at once.
@@ -126,14 +126,14 @@ impl Monitor for MutualExclusion {
 mod tests {
     use super::super::testing::{History, is_idle};
     use super::*;
-    use crate::contract::{Completion, Mode, Sharing};
+    use locklab_contract::contract::{Completion, Mode, Sharing};
 
     #[test]
     fn two_clients_that_believe_at_once_break_it() {
         let history =
             History::new().at(3).takes(1, 1, None).at(1000).pauses(1).at(11_034).takes(2, 1, None);
         assert_eq!(
-            history.break_of(MutualExclusion::default()),
+            history.violation_of(MutualExclusion::default()),
             "11.034 s: c2 was granted L1 at 11.034 s while c1 still believed it held the lock \
              (granted at 0.003 s, paused since 1.000 s)"
         );
@@ -148,7 +148,7 @@ mod tests {
         };
         let next = |history: History| history.takes(2, 1, None).judge(MutualExclusion::default());
         assert_eq!(
-            continues(History::new()).takes(2, 1, None).break_of(MutualExclusion::default()),
+            continues(History::new()).takes(2, 1, None).violation_of(MutualExclusion::default()),
             "0.015 s: c2 was granted L1 at 0.015 s while c1, which had given it up as lost at 0.010 s, was \
              still working"
         );
@@ -175,7 +175,7 @@ mod tests {
     fn the_first_break_is_kept() {
         let history =
             History::new().at(1).takes(1, 1, None).at(2).takes(2, 1, None).at(3).takes(3, 1, None);
-        let reason = history.break_of(MutualExclusion::default());
+        let reason = history.violation_of(MutualExclusion::default());
         assert!(reason.starts_with("0.002 s: c2"), "{reason}");
     }
 
@@ -226,7 +226,7 @@ mod tests {
         let two = || read(read(History::shared(Sharing::Modes), 1), 2);
         assert!(is_idle(&two().judge(MutualExclusion::default())), "nobody wrote");
         let writes = || two().chooses(3, 1, Mode::Exclusive);
-        let reason = writes().at(9).takes(3, 1, None).break_of(MutualExclusion::default());
+        let reason = writes().at(9).takes(3, 1, None).violation_of(MutualExclusion::default());
         assert!(reason.contains("c3 was granted L1 at 0.009 s while c1 still"), "{reason}");
         let free = writes().releases(1, 1).releases(2, 1).takes(3, 1, None).releases(3, 1);
         assert_eq!(read(free, 1).judge(MutualExclusion::default()), Verdict::Held);

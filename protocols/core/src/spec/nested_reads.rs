@@ -4,8 +4,8 @@
 //! sequential lock has one mode per holder, so the history contains only the write hold.
 //! `mutual-exclusion` and `grant-exclusion` check the read hold.
 
-use crate::contract::{Event, HostEvent, LockEvent, Observation, WorkEvent};
-use crate::id::{ClientId, LockId, NodeId};
+use locklab_contract::contract::{Event, HostEvent, LockEvent, Observation, WorkEvent};
+use locklab_contract::id::{ClientId, LockId, NodeId};
 use std::collections::BTreeMap;
 
 /// The stage of one downgrade.

@@ -9,13 +9,13 @@
 //! [`REMEMBERED`] jobs are checked.
 
 use super::at::At;
-use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstViolation, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
-use crate::contract::{Event, Observation, WorkEvent};
-use crate::id::{ClientId, LockId, NodeId};
-use crate::time::Time;
+use locklab_contract::contract::{Event, Observation, WorkEvent};
+use locklab_contract::id::{ClientId, LockId, NodeId};
+use locklab_contract::time::Time;
 use std::collections::BTreeMap;
 
 /// The number of jobs that are remembered. Client clocks may differ by this many periods.
@@ -42,7 +42,7 @@ impl JobCounts {
 /// Watches `no-double-run`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub(super) struct NoDoubleRun {
-    broken: FirstBreak,
+    broken: FirstViolation,
     /// The newest jobs, by their numbers and locks: the first client that did each, and when.
     jobs: BTreeMap<(u64, LockId), Option<(ClientId, Time)>>,
     /// The first client that had a job of each lock.
@@ -143,11 +143,11 @@ mod tests {
     fn a_late_client_that_finds_the_lock_free_breaks_it() {
         let first = || History::new().at(1).due(1, 7).runs(1, 7);
         assert_eq!(
-            first().at(600).due(2, 7).runs(2, 7).break_of(NoDoubleRun::default()),
+            first().at(600).due(2, 7).runs(2, 7).violation_of(NoDoubleRun::default()),
             "0.600 s: c2 ran a job guarded by L1 at 0.600 s that c1 had already run at 0.001 s"
         );
         let restarted = first().crashes(1).starts(1).at(9).runs(1, 7);
-        assert!(restarted.break_of(NoDoubleRun::default()).contains("that it had already run"));
+        assert!(restarted.violation_of(NoDoubleRun::default()).contains("that it had already run"));
     }
 
     #[test]

@@ -8,18 +8,18 @@
 //! has that write, the host must report it, so the monitor sees every write.
 
 use super::at::At;
-use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstViolation, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
-use crate::contract::{Event, Observation, StorageEvent, WorkEvent};
-use crate::id::{LockId, Owner, Version};
-use crate::time::Time;
+use locklab_contract::contract::{Event, Observation, StorageEvent, WorkEvent};
+use locklab_contract::id::{LockId, Owner, Version};
+use locklab_contract::time::Time;
 
 /// Watches `no-lost-update`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub(super) struct NoLostUpdate {
-    broken: FirstBreak,
+    broken: FirstViolation,
     resources: Table<Head>,
     /// Set once two owners wrote one resource.
     contended: bool,
@@ -133,15 +133,15 @@ impl Monitor for NoLostUpdate {
 mod tests {
     use super::super::testing::{History, is_idle};
     use super::*;
-    use crate::contract::HostEvent;
-    use crate::id::NodeId;
+    use locklab_contract::contract::HostEvent;
+    use locklab_contract::id::NodeId;
 
     #[test]
     fn a_write_on_an_old_version_breaks_it() {
         let history =
-            History::new().at(11_000).writes(2, 1, 34, (0, 1)).at(16_000).writes(1, 1, 33, (0, 2));
+            History::new().at(11_000).writes(2, 1, 34, 0, 1).at(16_000).writes(1, 1, 33, 0, 2);
         assert_eq!(
-            history.break_of(NoLostUpdate::default()),
+            history.violation_of(NoLostUpdate::default()),
             "16.000 s: c1 wrote L1's data at 16.000 s based on version 0, overwriting version \
              1 (by c2 at 11.000 s) without reading it"
         );
@@ -149,14 +149,10 @@ mod tests {
 
     #[test]
     fn a_storage_that_forgets_a_write_breaks_it() {
-        let history = History::new().writes(1, 1, 1, (0, 1)).writes(1, 1, 1, (1, 2)).at(9).writes(
-            2,
-            1,
-            2,
-            (1, 2),
-        );
+        let history =
+            History::new().writes(1, 1, 1, 0, 1).writes(1, 1, 1, 1, 2).at(9).writes(2, 1, 2, 1, 2);
         assert_eq!(
-            history.break_of(NoLostUpdate::default()),
+            history.violation_of(NoLostUpdate::default()),
             "0.009 s: c2's write at 0.009 s created version 2 of L1's data, which had already \
              reached version 2 (by c1 at 0.000 s): the storage lost writes"
         );
@@ -164,9 +160,9 @@ mod tests {
 
     #[test]
     fn an_acknowledged_write_that_is_not_there_breaks_it() {
-        let history = History::new().writes(1, 1, 1, (0, 1)).at(9).acknowledged(1, 1, 2);
+        let history = History::new().writes(1, 1, 1, 0, 1).at(9).acknowledged(1, 1, 2);
         assert_eq!(
-            history.break_of(NoLostUpdate::default()),
+            history.violation_of(NoLostUpdate::default()),
             "0.009 s: c1 received an acknowledgement at 0.009 s for version 2 of L1's data, \
              which is at version 1"
         );
@@ -175,37 +171,35 @@ mod tests {
     #[test]
     fn a_crash_excuses_no_write() {
         let crashed = || {
-            let history = History::new().writes(1, 1, 1, (0, 1)).writes(2, 1, 2, (1, 2));
+            let history = History::new().writes(1, 1, 1, 0, 1).writes(2, 1, 2, 1, 2);
             history.host(NodeId::Storage, HostEvent::Crashed).at(9)
         };
         let judge = |history: History| history.judge(NoLostUpdate::default());
-        assert_eq!(judge(crashed().writes(1, 1, 3, (2, 3)).acknowledged(1, 1, 3)), Verdict::Held);
+        assert_eq!(judge(crashed().writes(1, 1, 3, 2, 3).acknowledged(1, 1, 3)), Verdict::Held);
         assert!(judge(crashed().acknowledged(1, 1, 3)).is_broken());
-        let skipped = crashed().writes(1, 1, 3, (3, 4)).break_of(NoLostUpdate::default());
+        let skipped = crashed().writes(1, 1, 3, 3, 4).violation_of(NoLostUpdate::default());
         assert!(skipped.ends_with("a write that no client made"), "{skipped}");
-        assert!(judge(crashed().writes(1, 1, 3, (1, 2))).is_broken(), "one is forgotten");
+        assert!(judge(crashed().writes(1, 1, 3, 1, 2)).is_broken(), "one is forgotten");
     }
 
     #[test]
     fn writes_that_build_on_each_other_are_fine() {
         let history = History::new()
-            .writes(1, 1, None, (0, 1))
-            .writes(2, 1, None, (1, 2))
+            .writes(1, 1, None, 0, 1)
+            .writes(2, 1, None, 1, 2)
             .acknowledged(1, 1, 1)
             .acknowledged(2, 1, 2)
-            .writes(1, 2, None, (0, 1))
-            .writes(1, 1, None, (2, 3));
+            .writes(1, 2, None, 0, 1)
+            .writes(1, 1, None, 2, 3);
         assert_eq!(history.judge(NoLostUpdate::default()), Verdict::Held);
     }
 
     #[test]
     fn one_writer_a_resource_proves_nothing() {
-        let history = History::new().writes(1, 1, None, (0, 1)).writes(2, 2, None, (0, 1)).writes(
-            1,
-            1,
-            None,
-            (1, 2),
-        );
+        let history = History::new()
+            .writes(1, 1, None, 0, 1)
+            .writes(2, 2, None, 0, 1)
+            .writes(1, 1, None, 1, 2);
         assert!(is_idle(&history.judge(NoLostUpdate::default())));
     }
 }

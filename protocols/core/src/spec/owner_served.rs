@@ -5,17 +5,17 @@
 //! violated. A client is the legitimate owner if the servers record it as the sole owner, it has
 //! been granted the lock since then, and it uses that grant's token.
 
-use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstViolation, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::verdict::Verdict;
-use crate::contract::{Event, Observation, StorageEvent};
-use crate::id::{LockId, Owner, Token};
-use crate::time::Time;
+use locklab_contract::contract::{Event, Observation, StorageEvent};
+use locklab_contract::id::{LockId, Owner, Token};
+use locklab_contract::time::Time;
 
 /// Watches `owner-served`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub(super) struct OwnerServed {
-    broken: FirstBreak,
+    broken: FirstViolation,
     /// Set once the storage applied an operation of an owner that came with a token.
     served: bool,
 }
@@ -87,7 +87,7 @@ mod tests {
         // One fence for all locks together: the token of another lock keeps the owner of this one out.
         let history = owned(2, 33).at(7).rejects(2, 1, 33, 34);
         assert_eq!(
-            history.break_of(OwnerServed::default()),
+            history.violation_of(OwnerServed::default()),
             "0.007 s: the storage rejected an operation by c2, the owner of L1, with token 33, \
              because it had already seen token 34"
         );
@@ -107,8 +107,8 @@ mod tests {
     #[test]
     fn it_is_put_to_the_test_by_an_owner_with_a_token() {
         assert!(is_idle(&owned(1, 1).judge(OwnerServed::default())));
-        assert!(is_idle(&owned(1, 1).writes(1, 1, None, (0, 1)).judge(OwnerServed::default())));
-        let served = owned(1, 1).writes(1, 1, 1, (0, 1));
+        assert!(is_idle(&owned(1, 1).writes(1, 1, None, 0, 1).judge(OwnerServed::default())));
+        let served = owned(1, 1).writes(1, 1, 1, 0, 1);
         assert_eq!(served.judge(OwnerServed::default()), Verdict::Held);
     }
 }

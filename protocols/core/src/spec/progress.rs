@@ -11,7 +11,7 @@
 //! The bound is the same for every mode, so promising progress means that readers cannot starve a
 //! writer. A lock with a single queue satisfies this; one that lets new readers join current
 //! readers does not
-//! ([`Assumption::ReadsAtMostPercent`](crate::contract::Assumption::ReadsAtMostPercent)).
+//! ([`Assumption::ReadsAtMostPercent`](locklab_contract::contract::Assumption::ReadsAtMostPercent)).
 //!
 //! The reason for a violation names the waiting client and the owners of the lock at the deadline.
 //!
@@ -36,19 +36,19 @@ use self::leadership::Leadership;
 use self::releases::Releases;
 use self::reports::ServerReports;
 use self::starvation::Starvation;
-use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstViolation, Monitor, MonitorSettings, Watches};
 use super::run_state::{Fate, RunState, Wait};
 use super::verdict::Verdict;
-use crate::contract::{Event, HostEvent, LockEvent, Observation, WorkEvent};
-use crate::id::{ClientId, LockId, NodeId, Owner};
-use crate::time::Time;
+use locklab_contract::contract::{Event, HostEvent, LockEvent, Observation, WorkEvent};
+use locklab_contract::id::{ClientId, LockId, NodeId, Owner};
+use locklab_contract::time::Time;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// Watches `progress`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct Progress {
-    broken: FirstBreak,
+    broken: FirstViolation,
     bound: Duration,
     healed: Option<Time>,
     /// Nothing can be overdue before this moment has passed.
@@ -72,7 +72,7 @@ impl Progress {
     /// Creates a monitor that demands service within `bound`.
     pub(super) fn within(bound: Duration) -> Self {
         Self {
-            broken: FirstBreak::default(),
+            broken: FirstViolation::default(),
             bound,
             healed: None,
             next: None,

@@ -16,11 +16,11 @@ use super::modes::{Modes, keeps_out};
 use super::nested_reads::{NestedReads, operation};
 use super::server_inputs::ServerInputs;
 use super::table::Table;
-use crate::contract::{
+use locklab_contract::contract::{
     Doubt, Event, HostEvent, LockEvent, Mode, Observation, Semantics, Sharing, WorkEvent,
 };
-use crate::id::{ClientId, Incarnation, LockId, NodeId, Owner, ServerId, Token};
-use crate::time::Time;
+use locklab_contract::id::{ClientId, Incarnation, LockId, NodeId, Owner, ServerId, Token};
+use locklab_contract::time::Time;
 use std::collections::BTreeMap;
 
 /// The state of a client's process.
@@ -271,7 +271,7 @@ impl RunState {
             self.modes.observe(seen);
         }
         match (&seen.event, seen.node) {
-            (Event::Lock(event), NodeId::Client(client)) => self.told(at, client, *event),
+            (Event::Lock(event), NodeId::Client(client)) => self.on_lock_event(at, client, *event),
             (Event::Work(event), NodeId::Client(client)) => self.works(at, client, *event),
             (Event::Owners { lock, owners }, _) => {
                 let known = &mut self.locks.at(lock.index()).owners;
@@ -312,7 +312,7 @@ impl RunState {
         }
     }
 
-    fn told(&mut self, at: Time, client: ClientId, event: LockEvent) {
+    fn on_lock_event(&mut self, at: Time, client: ClientId, event: LockEvent) {
         match event {
             LockEvent::Granted { lock, token } => self.granted(at, client, lock, token),
             LockEvent::Refused { lock, .. } => {

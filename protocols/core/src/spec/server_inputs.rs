@@ -4,8 +4,8 @@
 //! slow disk delays the effects of a step. The host knows both, and tells the monitors.
 
 use super::table::Table;
-use crate::id::{NodeId, ServerId};
-use crate::time::Time;
+use locklab_contract::id::{NodeId, ServerId};
+use locklab_contract::time::Time;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Input {

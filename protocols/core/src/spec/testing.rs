@@ -3,12 +3,14 @@
 use super::monitor::Monitor;
 use super::run_state::RunState;
 use super::verdict::Verdict;
-use crate::contract::{
+use locklab_contract::contract::{
     Completion, Event, HostEvent, LeaseEvent, LockEvent, Mode, Observation, Sharing, StorageEvent,
     WorkEvent,
 };
-use crate::id::{ClientId, Incarnation, LockId, NodeId, Owner, ServerId, Token, Version};
-use crate::time::Time;
+use locklab_contract::id::{
+    ClientId, Incarnation, LockId, NodeId, Owner, ServerId, Token, Version,
+};
+use locklab_contract::time::Time;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -50,7 +52,7 @@ impl History {
     }
 
     /// A history of locks with these semantics.
-    pub(super) fn of(semantics: crate::contract::Semantics) -> Self {
+    pub(super) fn of(semantics: locklab_contract::contract::Semantics) -> Self {
         Self { start: RunState::of(semantics), ..Self::new() }
     }
 
@@ -172,7 +174,8 @@ impl History {
         client: u32,
         lock: u32,
         token: impl Into<Option<u64>>,
-        (based_on, version): (u64, u64),
+        based_on: u64,
+        version: u64,
     ) -> Self {
         let event = StorageEvent::Written {
             lock: LockId(lock),
@@ -282,9 +285,9 @@ impl History {
     /// # Panics
     ///
     /// If it is not broken.
-    pub(super) fn break_of(&self, monitor: impl Monitor) -> String {
+    pub(super) fn violation_of(&self, monitor: impl Monitor) -> String {
         match self.judge(monitor) {
-            Verdict::Broken { at, reason } => format!("{at}: {reason}"),
+            Verdict::Broken { at, reason, .. } => format!("{at}: {reason}"),
             other => panic!("it should be broken, and is {other:?}"),
         }
     }

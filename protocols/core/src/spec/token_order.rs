@@ -16,13 +16,13 @@
 //! therefore violates the guarantee if it omits one.
 
 use super::at::At;
-use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstViolation, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
-use crate::contract::{Event, HostEvent, LockEvent, Observation, Sharing, WorkEvent};
-use crate::id::{ClientId, LockId, NodeId, Token};
-use crate::time::Time;
+use locklab_contract::contract::{Event, HostEvent, LockEvent, Observation, Sharing, WorkEvent};
+use locklab_contract::id::{ClientId, LockId, NodeId, Token};
+use locklab_contract::time::Time;
 use std::collections::BTreeMap;
 
 /// The largest number of tokens of a lock that are remembered.
@@ -31,7 +31,7 @@ const REMEMBERED: usize = 64;
 /// Watches `token-order`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub(super) struct TokenOrder {
-    broken: FirstBreak,
+    broken: FirstViolation,
     locks: Table<Tokens>,
     grants: Grants,
     /// True if the lock declares that all its grants carry a token.
@@ -215,14 +215,14 @@ impl Monitor for TokenOrder {
 mod tests {
     use super::super::testing::{History, is_idle, millis};
     use super::*;
-    use crate::contract::{Mode, Sharing};
+    use locklab_contract::contract::{Mode, Sharing};
     use proptest::prelude::*;
 
     #[test]
     fn a_token_that_restarts_breaks_it() {
         let history = History::new().at(1).takes(1, 1, 34).at(31_000).takes(2, 1, 34);
         assert_eq!(
-            history.break_of(TokenOrder::default()),
+            history.violation_of(TokenOrder::default()),
             "31.000 s: c2 was granted L1 with token 34, although c1 had been granted token 34 at \
              0.001 s, before c2's request"
         );
@@ -258,7 +258,7 @@ mod tests {
     fn a_token_counts_from_its_first_grant() {
         let nested = History::new().at(1).takes(1, 1, 5).at(2).takes(1, 1, 5).at(3).takes(2, 1, 5);
         assert_eq!(
-            nested.break_of(TokenOrder::default()),
+            nested.violation_of(TokenOrder::default()),
             "0.003 s: c2 was granted L1 with token 5, although c1 had been granted token 5 at \
              0.001 s, before c2's request"
         );
@@ -278,7 +278,7 @@ mod tests {
         assert_eq!(fine, Verdict::Held);
         let twice = swapped.at(4).granted(3, 1, 7);
         assert_eq!(
-            twice.break_of(TokenOrder::default()),
+            twice.violation_of(TokenOrder::default()),
             "0.004 s: c3 was granted L1 with token 7, which had already been granted to c2 at \
              0.000 s"
         );
@@ -295,7 +295,7 @@ mod tests {
             .granted(2, 1, 8)
             .releases(2, 1)
             .granted(3, 1, 6);
-        let reason = history.break_of(TokenOrder::default());
+        let reason = history.violation_of(TokenOrder::default());
         assert!(reason.contains("token 6, although c1"), "{reason}");
     }
 
@@ -309,7 +309,7 @@ mod tests {
             .takes(2, 1, 6)
             .releases(2, 1)
             .granted(1, 1, 5);
-        let reason = history.break_of(TokenOrder::default());
+        let reason = history.violation_of(TokenOrder::default());
         assert!(reason.contains("already been granted to c2"), "{reason}");
     }
 
@@ -331,7 +331,7 @@ mod tests {
         assert_eq!(next(5, 6).judge(TokenOrder::default()), Verdict::Held);
         assert_eq!(next(6, 7).judge(TokenOrder::default()), Verdict::Held);
         assert!(next(6, 6).judge(TokenOrder::default()).is_broken());
-        let reason = nested(4).break_of(TokenOrder::default());
+        let reason = nested(4).violation_of(TokenOrder::default());
         assert!(reason.contains("the smaller token 4"), "{reason}");
     }
 
@@ -355,14 +355,14 @@ mod tests {
 
     fn remembered(history: &History) -> usize {
         let (mut monitor, mut run) = (TokenOrder::default(), RunState::default());
-        let mut most = 0;
+        let mut max = 0;
         for (at, seen) in history.seen() {
             monitor.observe(*at, seen, &run);
             run.observe(*at, seen);
-            most = most.max(monitor.locks.at(0).handed.len());
+            max = max.max(monitor.locks.at(0).handed.len());
         }
         assert_eq!(monitor.verdict(millis(0), &run), Verdict::Held);
-        most
+        max
     }
 
     #[test]
@@ -405,6 +405,6 @@ mod tests {
         let history = History::new().takes(1, 1, 1).releases(1, 1).takes(2, 1, None);
         assert!(!history.judge(TokenOrder::default()).is_broken());
         let fenced = TokenOrder { always_fenced: true, ..TokenOrder::default() };
-        assert!(history.break_of(fenced).contains("c2 was granted L1 without a token"));
+        assert!(history.violation_of(fenced).contains("c2 was granted L1 without a token"));
     }
 }

@@ -1,6 +1,6 @@
 //! The verdict of a monitor on a run.
 
-use crate::time::Time;
+use locklab_contract::time::Time;
 use serde::{Deserialize, Serialize};
 
 /// The verdict on one guarantee in one run.
@@ -15,6 +15,9 @@ pub enum Verdict {
         at: Time,
         /// A description of the violation.
         reason: String,
+        /// What revealed the violation.
+        #[serde(default, skip_serializing_if = "ViolationCause::is_check")]
+        cause: ViolationCause,
     },
     /// The check was inconclusive. This never counts as held.
     Unknown {
@@ -28,10 +31,34 @@ pub enum Verdict {
     },
 }
 
+/// What revealed a violation.
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
+)]
+#[serde(rename_all = "kebab-case")]
+pub enum ViolationCause {
+    /// A check of the guarantee failed. This is a bug only where the lock promises the guarantee.
+    #[default]
+    Check,
+    /// A node panicked. This is a bug whatever the lock promises.
+    Panic,
+}
+
+impl ViolationCause {
+    fn is_check(&self) -> bool {
+        *self == Self::Check
+    }
+}
+
 impl Verdict {
     /// Creates a verdict for a violation at the given time.
     pub fn broken(at: Time, reason: impl Into<String>) -> Self {
-        Self::Broken { at, reason: reason.into() }
+        Self::Broken { at, reason: reason.into(), cause: ViolationCause::Check }
+    }
+
+    /// Creates a verdict for the panic of a node at the given time.
+    pub fn panicked(at: Time, reason: impl Into<String>) -> Self {
+        Self::Broken { at, reason: reason.into(), cause: ViolationCause::Panic }
     }
 
     /// Creates a verdict for a guarantee that was not exercised.
@@ -42,5 +69,10 @@ impl Verdict {
     /// Returns true if the guarantee was violated.
     pub fn is_broken(&self) -> bool {
         matches!(self, Self::Broken { .. })
+    }
+
+    /// Returns true if it reports the panic of a node.
+    pub fn is_panic(&self) -> bool {
+        matches!(self, Self::Broken { cause: ViolationCause::Panic, .. })
     }
 }

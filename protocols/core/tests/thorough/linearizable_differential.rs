@@ -5,7 +5,7 @@
 //! deliberately dumb. Neither shares code with the checker.
 
 use comparison::{Counts, SHARED_KINDS, compare_all, compare_all_shared, seen};
-use locklab_core::contract::{Mode, Sharing};
+use locklab_contract::contract::{Mode, Sharing};
 use locklab_core::spec::linearizable::{History, LockAction, MutexSemantics};
 
 #[path = "linearizable_differential/comparison.rs"]

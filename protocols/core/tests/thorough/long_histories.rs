@@ -1,8 +1,8 @@
 //! Long histories of clients that time out, clean up and go on, on a lock with leases: most of
 //! their operations have an unknown outcome somewhere before them, and all must be decided quickly.
 
-use locklab_core::contract::{Mode, Sharing};
-use locklab_core::id::{ClientId, Incarnation, LockId, Owner, Token};
+use locklab_contract::contract::{Mode, Sharing};
+use locklab_contract::id::{ClientId, Incarnation, LockId, Owner, Token};
 use locklab_core::spec::linearizable::{
     Budget, History, HistoryVerdict, LockAction, LockOperation, MutexSemantics, OperationOutcome,
     check,

@@ -5,9 +5,11 @@
 //! it, every event gets its own lines.
 
 use super::tokens::{Token, first_form, tokens};
+use crate::edn::parse_edn;
 use crate::failures::is_unrelated;
 use crate::reading::Reading;
-use locklab_core::spec::linearizable::{OperationOutcome, SourceError, SourceHistory, parse_edn};
+use crate::source::{SourceError, SourceHistory};
+use locklab_core::spec::linearizable::OperationOutcome;
 use std::collections::BTreeMap;
 
 /// The text for the reader.

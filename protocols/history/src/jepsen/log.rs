@@ -8,7 +8,7 @@
 //! ```
 
 use super::tokens::{first_form, tokens};
-use locklab_core::spec::linearizable::SourceError;
+use crate::source::SourceError;
 
 const TYPES: [&str; 4] = [":invoke", ":ok", ":fail", ":info"];
 

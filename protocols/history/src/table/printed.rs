@@ -4,9 +4,11 @@
 
 use super::{HEADER_WITHIN, as_header};
 use crate::columns::ColumnChoice;
+use crate::json::Fields;
+use crate::log::collector::Origin;
 use crate::reading::Reading;
 use crate::rows::Rows;
-use locklab_core::spec::linearizable::{SourceError, SourceHistory};
+use crate::source::{SourceError, SourceHistory};
 use std::borrow::Cow;
 
 fn is_box(sign: char) -> bool {
@@ -68,21 +70,37 @@ pub(super) fn parse_records(
     text: &str,
     reading: &mut Reading<'_>,
 ) -> Result<SourceHistory, SourceError> {
-    let mut records: Vec<(usize, Vec<(String, String)>)> = Vec::new();
+    let mut records: Vec<(usize, Fields<'_>)> = Vec::new();
     for (line, number) in text.lines().zip(1..) {
         if starts_record(line) {
-            records.push((number, Vec::new()));
+            records.push((number, Fields(Vec::new())));
         } else if let Some((_, fields)) = records.last_mut()
             && let Some((name, value)) = line.trim().trim_matches('|').split_once(['|', ':'])
         {
-            fields.push((name.trim().to_owned(), value.trim().to_owned()));
+            fields.0.push((name.trim().into(), value.trim().into()));
         }
     }
     let mut rows = Rows::default();
     for (line, record) in records {
-        rows.push_record(line, record, reading).map_err(|message| SourceError { line, message })?;
+        rows.push_record(line, record, &Origin::default(), reading).map_err(|it| it.at(line))?;
     }
     rows.finish(reading)
+}
+
+/// Returns the index of a header whose columns only spaces separate, the starts of the columns if a
+/// rule shows them, and their number.
+pub(super) fn find_spaced_header(
+    text: &str,
+    choices: &[ColumnChoice],
+) -> Option<(usize, Vec<usize>, usize)> {
+    let lines: Vec<&str> = text.lines().take(HEADER_WITHIN + 1).collect();
+    (0..lines.len().min(HEADER_WITHIN)).find_map(|at| {
+        let rule = lines.get(at + 1).filter(|next| is_rule(next));
+        let starts = rule.map(|rule| column_starts(rule)).unwrap_or_default();
+        let mut splits = splits(lines[at], &starts).into_iter();
+        let count = splits.find(|cells| as_header(cells, choices).is_some())?.len();
+        Some((at, starts, count))
+    })
 }
 
 /// Puts bars between columns that only spaces separate. Returns `None` without such a header.
@@ -90,15 +108,8 @@ pub(super) fn with_bars(
     text: &str,
     choices: &[ColumnChoice],
 ) -> Option<Result<String, SourceError>> {
-    let lines: Vec<&str> = text.lines().collect();
-    let (start, starts, count) = (0..lines.len().min(HEADER_WITHIN)).find_map(|at| {
-        let rule = lines.get(at + 1).filter(|next| is_rule(next));
-        let starts = rule.map(|rule| column_starts(rule)).unwrap_or_default();
-        let mut splits = splits(lines[at], &starts).into_iter();
-        let count = splits.find(|cells| as_header(cells, choices).is_some())?.len();
-        Some((at, starts, count))
-    })?;
-    let row = |(at, line): (usize, &&str)| {
+    let (start, starts, count) = find_spaced_header(text, choices)?;
+    let row = |(at, line): (usize, &str)| {
         if at < start || line.trim().is_empty() || is_rule(line) {
             return Ok("\n".to_owned());
         }
@@ -108,7 +119,7 @@ pub(super) fn with_bars(
             cells.ok_or_else(|| SourceError { line: at + 1, message: message.to_owned() })?;
         Ok(format!(" {}\n", cells.join(" | ")))
     };
-    Some(lines.iter().enumerate().map(row).collect())
+    Some(text.lines().enumerate().map(row).collect())
 }
 
 /// The positions, in characters, at which the strokes of a rule begin.

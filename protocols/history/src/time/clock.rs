@@ -1,6 +1,6 @@
 //! The unit and the origin of a file's times.
 
-use super::{Extent, Notation, ONE, TimeReader};
+use super::{Extent, Notation, ONE, TimeReader, calendar};
 use chrono::{DateTime, SecondsFormat};
 use std::fmt;
 use std::ops::Range;
@@ -74,13 +74,26 @@ pub(crate) struct Clock {
     /// True if the file gives no evidence for the unit.
     is_assumed: bool,
     notation: Option<Notation>,
+    /// True if some dates are written in whole seconds.
+    pub(crate) has_whole_seconds: bool,
+    /// True if the times may be in a zone that has summer time.
+    pub(crate) is_local: bool,
+    /// Times from this one on are a day earlier than the file has them. See [`Self::skip_leap_day`].
+    leap_day: Option<i128>,
+}
+
+/// The first and the last timestamp of a file.
+#[derive(Clone, Copy)]
+pub(crate) struct Extremes {
+    pub(crate) first: i128,
+    pub(crate) last: i128,
 }
 
 impl Clock {
     /// Interprets the times of a file, which range from `first` to `last`.
     pub(crate) fn detect(
         reader: &TimeReader,
-        (first, last): (i128, i128),
+        Extremes { first, last }: Extremes,
         given: Option<TimeUnit>,
     ) -> Self {
         let spans_dates = |unit: &TimeUnit| {
@@ -99,7 +112,29 @@ impl Clock {
             _ if reader.has_fractions => (Some(TimeUnit::Seconds), false, true),
             _ => ((first.abs().max(last.abs()) >= SMALL).then_some(TimeUnit::Nanos), false, true),
         };
-        Self { unit, is_date, is_assumed, notation: reader.notation }
+        Self {
+            unit,
+            is_date,
+            is_assumed,
+            notation: reader.notation,
+            has_whole_seconds: is_date && unit == Some(TimeUnit::Seconds) && reader.has_whole_time,
+            is_local: reader.has_local_time,
+            leap_day: None,
+        }
+    }
+
+    /// Takes the year of dates without one for a common year, unless a time is on 29 February.
+    /// Returns the start of March, if there are times on both sides of it.
+    pub(crate) fn skip_leap_day(&mut self, times: Vec<&mut i128>) -> Option<i128> {
+        let day = calendar::leap_day();
+        let is_open = times.iter().any(|time| **time < day.start)
+            && times.iter().any(|time| **time >= day.end)
+            && !times.iter().any(|time| day.contains(time));
+        self.leap_day = is_open.then_some(day.start);
+        for time in times.into_iter().filter(|time| is_open && **time >= day.end) {
+            *time -= calendar::DAY;
+        }
+        self.leap_day
     }
 
     /// Returns the two units of the first and the last time, if all the sorted times are dates of
@@ -114,7 +149,7 @@ impl Clock {
     }
 
     /// Returns an error if the timestamps omit a part of the date that may have changed.
-    pub(crate) fn check_span(self, (first, last): (i128, i128)) -> Result<(), &'static str> {
+    pub(crate) fn check_span(self, Extremes { first, last }: Extremes) -> Result<(), &'static str> {
         match self.notation {
             Some(Notation::Local(extent)) => extent.check_span((last - first) / ONE),
             _ => Ok(()),
@@ -123,6 +158,14 @@ impl Clock {
 
     pub(crate) fn is_time_of_day(self) -> bool {
         self.notation == Some(Notation::Local(Extent::NoDate))
+    }
+
+    pub(crate) fn lacks_year(self) -> bool {
+        self.notation == Some(Notation::Local(Extent::NoYear))
+    }
+
+    pub(super) fn has_year(self) -> bool {
+        !self.lacks_year() && !self.is_time_of_day()
     }
 
     pub(crate) fn is_date(self) -> bool {
@@ -150,7 +193,13 @@ impl Clock {
 
     /// Returns true if a number is a plausible date in some unit.
     pub(crate) fn is_any_date(time: i128) -> bool {
-        TimeUnit::ALL.into_iter().any(|unit| unit.as_date(time).is_some())
+        Self::as_timestamp(time).is_some()
+    }
+
+    /// Converts a number to seconds since 1970, if it is a plausible date in some unit.
+    pub(super) fn as_timestamp(time: i128) -> Option<i128> {
+        let unit = TimeUnit::ALL.into_iter().find(|unit| unit.as_date(time).is_some())?;
+        Some(unit.to_nanos(time) * TimeUnit::Seconds.nanosecond())
     }
 
     /// Returns the number that the file wrote, without any fraction.
@@ -159,6 +208,8 @@ impl Clock {
     }
 
     pub(crate) fn show(self, time: i128) -> String {
+        let is_moved = self.leap_day.is_some_and(|start| time >= start);
+        let time = time + if is_moved { calendar::DAY } else { 0 };
         let Some(nanos) = self.to_nanos(time) else { return format!("time {}", Self::ticks(time)) };
         let date = i64::try_from(nanos).ok().filter(|_| self.is_date);
         let Some(date) = date.map(DateTime::from_timestamp_nanos) else { return seconds(nanos) };
@@ -170,7 +221,7 @@ impl Clock {
     }
 
     /// Describes the interpretation for the user.
-    pub(crate) fn describe(self, (first, last): (i128, i128)) -> String {
+    pub(crate) fn describe(self, Extremes { first, last }: Extremes) -> String {
         let kind = match (self.notation, self.unit) {
             (None, _) => return "none; events are ordered by line".to_owned(),
             (_, None) => {

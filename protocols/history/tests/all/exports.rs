@@ -1,9 +1,9 @@
 //! Histories as other tools export them: their layouts, column names and timestamps.
 
-use crate::{assert_mentions, check, file, read, reason};
+use crate::{assert_mentions, assert_not_exercised, check, file, read, reason};
 use locklab_core::spec::Verdict;
 use locklab_core::spec::linearizable::Budget;
-use locklab_history::{DateOrder, Format, Layout, ReadOptions, RecordedHistory, SourceError};
+use locklab_history::{DateOrder, Format, ReadOptions, RecordedHistory, SourceError};
 
 const HEADER: &str = "client,lock,action,called,returned,outcome";
 
@@ -12,10 +12,11 @@ fn read_with(
     columns: &[&str],
     order: Option<DateOrder>,
 ) -> Result<RecordedHistory, SourceError> {
-    let mut layout = Layout::default();
-    layout.columns = columns.iter().map(|choice| choice.parse().expect(choice)).collect();
-    layout.date_order = order;
-    RecordedHistory::read_with(text, ReadOptions::default(), &layout)
+    let columns = columns.iter().map(|choice| choice.parse().expect(choice)).collect();
+    RecordedHistory::read(
+        text,
+        &ReadOptions { columns, date_order: order, ..ReadOptions::default() },
+    )
 }
 
 #[track_caller]
@@ -101,9 +102,9 @@ fn jepsen_events_as_json_as_a_table_and_in_a_log() {
     let table = "index,type,f,process,time,value\n0,invoke,acquire,0,1,\n1,:ok,:acquire,0,2,nil";
     for text in [&json, &json.replacen('[', nemesis, 1), &json.replace(":\"", ":\":"), table] {
         assert_eq!((read(text).format(), read(text).counts()), (Format::Edn, (1, 1, 1)), "{text}");
-        assert!(check(text).is_held(), "{text}");
+        assert_not_exercised(text);
     }
-    assert!(check(&json.replace(":0,", ":0.0,")).is_held());
+    assert_not_exercised(&json.replace(":0,", ":0.0,"));
     let damaged = json.replace("},", "},\n\n").replace("\"ok\"", "\"done\"");
     assert_mentions(&error(&damaged), &["line 3", ":type is none of"]);
 
@@ -180,7 +181,9 @@ fn common_column_names_are_recognised() {
         assert_eq!((history.counts(), history.notes()), ((2, 2, 2), vec![]), "{header}");
         assert!(history.describe_times().starts_with(unit), "{}", history.describe_times());
     }
-    assert!(check("client,op,start,end,ok,err,exception\na,lock,1,2,t,,").is_held());
+    assert!(
+        check("client,op,start,end,ok,err,exception\na,lock,1,2,t,,\nb,lock,3,4,f,,").is_held()
+    );
     assert!(check("client,op,start,end,ok\na,lock,1,2,1\nb,lock,3,4,0").is_held());
     for (text, problem) in [
         ("host,thread,op,start,end,ok\n", "could be `host` or `thread`; choose with `--column"),
@@ -204,9 +207,11 @@ fn any_other_column_can_be_chosen() {
     let history = read_with(text, &all, None).expect("a history");
     assert_eq!(history.counts(), (2, 2, 1));
     assert_mentions(&history.notes().concat(), &["ignored fields: `client`"]);
+    let both = read_with(text, &[&["client=client"], &all[..]].concat(), None).expect("a history");
+    assert_mentions(reason(&both.check(None, Budget::default())), &["proxy/b's acquire"]);
     for (text, extra, problem) in [
         (text, "lock=name", "`--column lock=name` matches no column"),
-        (text, "client=client", "sets `client` twice"),
+        (text, "action=client", "sets `action` twice"),
         (&file("failed-release.edn"), "lock=name", "does not apply to a Jepsen history"),
     ] {
         let error = read_with(text, &[&all[..], &[extra]].concat(), None).expect_err(extra);
@@ -264,7 +269,7 @@ fn the_file_settles_the_order_of_day_and_month_or_the_ambiguity_is_named() {
 fn a_time_zone_whose_offset_is_unknown_must_not_change() {
     let row =
         |zone| format!("{HEADER}\na,x,lock,2026-03-08 01:59:59 CST,2026-03-08 03:00:00 {zone},ok");
-    assert!(check(&row("CST")).is_held());
+    assert_not_exercised(&row("CST"));
     assert_mentions(&error(&row("CDT")), &["the time zone changes"]);
 }
 

@@ -1,7 +1,7 @@
 //! The basic formats, and what the reader reports about a file.
 
 use crate::{assert_mentions, check, file, read, reason};
-use locklab_core::contract::Guarantee;
+use locklab_contract::contract::Guarantee;
 use locklab_core::spec::linearizable::Budget;
 use locklab_history::{Format, ReadOptions, RecordedHistory, TimeUnit};
 
@@ -63,6 +63,8 @@ fn reports_what_was_ignored_or_assumed() {
     assert_eq!(read(&extra).notes(), ["ignored fields: `host`, `tokn`"]);
     let notes = read(&TWO_HOLDERS.replacen("billing", "Billing", 1)).notes();
     assert_eq!(notes, ["`Billing` and `billing` were treated as different locks"]);
+    let accents = TWO_HOLDERS.replacen("billing", "caf\u{e9}", 1).replace("billing", "cafe\u{301}");
+    assert_mentions(&read(&accents).notes().concat(), &["were treated as different locks"]);
     assert!(
         check(&file("epoch-millis.jsonl").replacen("\"lock\":1", "\"lock\":1.0", 1)).is_broken()
     );
@@ -73,7 +75,7 @@ fn detects_the_time_unit() {
     let describe = |called: &str, returned: &str, time_unit| {
         let text = format!("{HEADER}\n0,0,acquire,{called},{returned},ok");
         let options = ReadOptions { time_unit, ..ReadOptions::default() };
-        RecordedHistory::read(&text, options).expect("a history").describe_times()
+        RecordedHistory::read(&text, &options).expect("a history").describe_times()
     };
     for (called, returned, unit) in [
         ("1767607200", "1767607200.5", "seconds since 1970"),
@@ -147,7 +149,7 @@ fn rejects_malformed_and_ambiguous_files() {
         (json.replace("\"called\":3", "\"called\":3,\"called\":0"), 2, "appears twice"),
         (json[..json.len() - 5].to_owned(), 2, "invalid JSON"),
     ] {
-        let error = RecordedHistory::read(&text, ReadOptions::default()).expect_err(&text);
+        let error = RecordedHistory::read(&text, &ReadOptions::default()).expect_err(&text);
         assert!(error.line == line && error.message.contains(problem), "{error} for {text}");
     }
 }
@@ -211,7 +213,7 @@ fn damaged_files_never_panic() {
         let text = file(name);
         for at in (0..text.len()).step_by(step) {
             for damaged in [text[..at].to_owned(), format!("{}{}", &text[..at], &text[at + 1..])] {
-                match RecordedHistory::read(&damaged, ReadOptions::default()) {
+                match RecordedHistory::read(&damaged, &ReadOptions::default()) {
                     Ok(history) => {
                         assert!(!history.check(None, Budget::default()).verdicts.is_empty())
                     }
@@ -222,6 +224,6 @@ fn damaged_files_never_panic() {
     }
     let array = file("porcupine-fence-goes-back.json");
     for at in 1..array.trim_end().len() {
-        assert!(RecordedHistory::read(&array[..at], ReadOptions::default()).is_err(), "{at}");
+        assert!(RecordedHistory::read(&array[..at], &ReadOptions::default()).is_err(), "{at}");
     }
 }

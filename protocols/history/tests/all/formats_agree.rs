@@ -117,15 +117,16 @@ fn jepsen(events: &[Value], template: &str) -> String {
     events.iter().map(fill).collect()
 }
 
+/// Dates are far enough apart that no host's clock could change their order.
 fn in_every_format(operations: &[Operation]) -> Vec<String> {
     let events = jepsen_events(operations);
     let edn = "{:type $type, :f $f, :process $process, :time $time, :value $value, :error $error}";
     let columns = "$process\t$type\t$f\t$value\t$error\n";
-    let psql = table(operations, " | ", |at| format!("2026-01-05 10:00:00.{at:03}+00"));
+    let psql = table(operations, " | ", |at| format!("2026-01-05 10:00:{at:02}.001+00"));
     vec![
         table(operations, ",", |at| at.to_string()),
-        table(operations, ";", |at| format!("13/01/2026 23:59:{at:02}")),
-        table(operations, "\t", |at| format!("202601051000{at:02}")),
+        table(operations, ";", |at| format!("13/01/2026 23:59:{:02}", 2 * at)),
+        table(operations, "\t", |at| format!("202601051000{:02}", 2 * at)),
         psql.replacen('\n', "\n---+---\n", 1) + &format!("({} rows)\n", operations.len()),
         operations.iter().map(|it| record(it).to_string() + "\n").collect(),
         format!("{:#}", json!({"rows": Value::from_iter(operations.iter().map(record))})),

@@ -48,7 +48,7 @@ fn a_field_that_would_remove_the_violation_is_named() {
     for (text, field) in histories("south") {
         assert_eq!(verdicts(&text, ""), "unknown unknown", "{text}");
         assert_mentions(&explanation(&text, ""), &[&format!("`--column lock={field}`")]);
-        assert_eq!(verdicts(&text, &format!("column lock={field}")), "held", "{text}");
+        assert_eq!(verdicts(&text, &format!("column lock={field}")), "not-exercised", "{text}");
         assert_eq!(verdicts(&text, &format!("column ignore={field}")), "broken broken", "{text}");
     }
 }

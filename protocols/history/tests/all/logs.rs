@@ -3,7 +3,7 @@
 //! The files of ShedLock 6.9.2 and python-redis-lock 4.0.1 were recorded with a lease of 2 s. That
 //! of client-go follows the format strings of version 0.34.3.
 
-use crate::{assert_mentions, explanation, file, verdicts};
+use crate::{assert_mentions, explanation, file, try_judge, verdicts};
 use locklab_history::EventPattern;
 
 #[test]
@@ -71,9 +71,20 @@ fn the_client_and_the_time_are_found_in_common_layouts() {
             };
             rows.map(line).collect::<String>()
         };
-        assert_eq!(verdicts(&log(["01", "02", "03"]), options), "held held", "{template}");
-        assert_eq!(verdicts(&log(["01", "03", "02"]), options), "unknown broken", "{template}");
+        assert_eq!(verdicts(&log(["01", "03", "05"]), options), "held held", "{template}");
+        assert_eq!(verdicts(&log(["01", "05", "03"]), options), "unknown broken", "{template}");
     }
+}
+
+#[test]
+fn the_name_of_a_lock_ends_with_its_quotation_or_with_its_message() {
+    let locks = |one: &str, other: &str| {
+        let log = format!("a 10:00:01 {one}\nb 10:00:05 {other}");
+        try_judge(&log, "event acquired=took {lock}").expect(&log).0.counts().2
+    };
+    assert_eq!(locks(r#"took "job one""#, "took 'job two'"), 2);
+    assert_eq!(locks(r#"took Lock("a")"#, r#"took Lock("b")"#), 2);
+    assert_eq!(locks(r#"out: "{\"msg\":\"took x\",\"n\":1}""#, r#"out: "took x",2"#), 1);
 }
 
 #[test]
@@ -81,7 +92,7 @@ fn a_log_that_could_hide_an_overlap_is_rejected_or_noted() {
     let log = file("client-go.log");
     let unnamed = log.replace("[pod/ctl-a/manager] ", "");
     assert_mentions(&explanation(&unnamed, ""), &["line 2", "names no client", "--prefix"]);
-    assert_mentions(&explanation(&log.replace("ctl-b", "ctl-a"), ""), &["all lines are from"]);
+    assert_mentions(&explanation(&log.replace("ctl-b", "ctl-a"), ""), &["no lock has two clients"]);
     assert_mentions(
         &explanation(&log.replace("I0105 10:00:36.000000", ""), ""),
         &["line 6", "no timestamp"],
@@ -97,6 +108,9 @@ fn a_log_that_could_hide_an_overlap_is_rejected_or_noted() {
         ("acquired=took {lock", "not closed"),
         ("acquired={lock}", "add the words"),
     ] {
-        assert_mentions(&pattern.parse::<EventPattern>().expect_err(pattern), &[problem]);
+        assert_mentions(
+            &pattern.parse::<EventPattern>().expect_err(pattern).to_string(),
+            &[problem],
+        );
     }
 }

@@ -1,5 +1,8 @@
 //! Histories as users save them, with the verdicts that they must get.
 
+mod arbitrary_text;
+
+mod doubts;
 mod exports;
 mod files;
 mod formats_agree;
@@ -8,10 +11,10 @@ mod lock_names;
 mod logs;
 mod simulated;
 
+use locklab_contract::text::parse_duration;
 use locklab_core::spec::Verdict;
 use locklab_core::spec::linearizable::Budget;
-use locklab_core::text::parse_duration;
-use locklab_history::{HistoryReport, Layout, ReadOptions, RecordedHistory, SourceError, TimeUnit};
+use locklab_history::{HistoryReport, ReadOptions, RecordedHistory, SourceError, TimeUnit};
 
 fn file(name: &str) -> String {
     let path = format!("{}/tests/files/{name}", env!("CARGO_MANIFEST_DIR"));
@@ -20,7 +23,7 @@ fn file(name: &str) -> String {
 
 #[track_caller]
 fn read(text: &str) -> RecordedHistory {
-    RecordedHistory::read(text, ReadOptions::default()).expect(text)
+    RecordedHistory::read(text, &ReadOptions::default()).expect(text)
 }
 
 #[track_caller]
@@ -30,21 +33,21 @@ fn check(text: &str) -> HistoryReport {
 
 /// Reads and checks a history with options as on the command line, such as `lease 30s; as mutex`.
 fn try_judge(text: &str, options: &str) -> Result<(RecordedHistory, HistoryReport), SourceError> {
-    let mut layout = Layout::default();
     let mut read_options = ReadOptions::default();
     let mut model = None;
     for option in options.split("; ").filter(|option| !option.is_empty()) {
         match option.split_once(' ').expect(option) {
-            ("lease", value) => layout.lease = Some(parse_duration(value).expect(value)),
-            ("skew", value) => layout.skew = Some(parse_duration(value).expect(value)),
-            ("column", value) => layout.columns.push(value.parse().expect(value)),
-            ("event", value) => layout.events.push(value.parse().expect(value)),
+            ("lease", value) => read_options.lease = Some(parse_duration(value).expect(value)),
+            ("skew", value) => read_options.skew = Some(parse_duration(value).expect(value)),
+            ("column", value) => read_options.columns.push(value.parse().expect(value)),
+            ("event", value) => read_options.events.push(value.parse().expect(value)),
+            ("utc-offset", value) => read_options.utc_offset = Some(value.parse().expect(value)),
             ("as", value) => model = Some(value.parse().expect(value)),
             ("time-unit", "s") => read_options.time_unit = Some(TimeUnit::Seconds),
             _ => panic!("unknown option {option}"),
         }
     }
-    let history = RecordedHistory::read_with(text, read_options, &layout)?;
+    let history = RecordedHistory::read(text, &read_options)?;
     let report = history.check(model, Budget::default());
     Ok((history, report))
 }
@@ -60,6 +63,12 @@ fn verdicts(text: &str, options: &str) -> String {
         Verdict::NotExercised { .. } => "not-exercised",
     });
     Vec::from_iter(words).join(" ")
+}
+
+/// Checks that a history of one client is read, and exercises nothing.
+#[track_caller]
+fn assert_not_exercised(text: &str) {
+    assert_eq!(verdicts(text, ""), "not-exercised", "{text}");
 }
 
 /// Returns the reasons and the notes, or the error.

@@ -1,6 +1,7 @@
 //! Transcript text for nodes and messages, and the settings that the conformance suite tests.
 
-use super::{Dlm, DlmBody, DlmClaim, DlmMessage, DlmNode, DlmResource, DlmWait, ReportedLock};
+use super::resource::DlmResource;
+use super::{Dlm, DlmBody, DlmClaim, DlmMessage, DlmNode, DlmWait, ReportedLock};
 use locklab_conformance::{Conformance, or_nothing};
 use locklab_contract::contract::Mode;
 use locklab_contract::id::LockId;
@@ -78,7 +79,7 @@ fn show_reported(reported: &ReportedLock) -> String {
     }
 }
 
-fn show_way(way: &[DlmWait]) -> String {
+fn show_path(way: &[DlmWait]) -> String {
     let wait = |wait: &DlmWait| format!("{} waits for {}", wait.node, wait.lock);
     way.iter().map(wait).collect::<Vec<_>>().join(", ")
 }
@@ -97,8 +98,8 @@ impl fmt::Display for DlmMessage {
                 value.map_or(Ok(()), |value| write!(f, ", value {value}"))
             }
             DlmBody::Refused { lock, number } => write!(f, "refused {number} of {lock}"),
-            DlmBody::Search(way) => write!(f, "search: {}", show_way(way)),
-            DlmBody::InTheWay(way) => write!(f, "in the way: {}", show_way(way)),
+            DlmBody::Search(way) => write!(f, "search: {}", show_path(way)),
+            DlmBody::InTheWay(way) => write!(f, "in the way: {}", show_path(way)),
             DlmBody::Victim(wait) => write!(f, "give up {} of {}", wait.number, wait.lock),
             DlmBody::Beat(number) => write!(f, "beat {number}"),
             DlmBody::Alive(number) => write!(f, "alive since beat {number}"),

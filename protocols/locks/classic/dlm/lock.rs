@@ -32,10 +32,11 @@ mod node;
 mod resource;
 
 pub use node::{DlmClaim, DlmNode, DlmTimer, LastView};
-pub use resource::{DlmResource, NodeLock};
 
 use locklab_contract::contract::{NoServer, Pace};
-use locklab_contract::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
+use locklab_contract::family::{
+    CompiledFamily, Draw, DrawnValues, Family, InvalidSetting, ListedLock,
+};
 use locklab_contract::model::{ModelConfig, ModelSize};
 use locklab_contract::prelude::*;
 use locklab_contract::text::duration;
@@ -249,17 +250,17 @@ impl Family for Locks {
         &[("lock-manager", "dlm")]
     }
 
-    fn settled(protocol: Dlm) -> Result<Dlm, (String, String)> {
+    fn settled(protocol: Dlm) -> Result<Dlm, InvalidSetting> {
         for (key, span) in
             [("dead_after", protocol.dead_after), ("deadlock_wait", protocol.deadlock_wait)]
         {
             if !span.is_zero() && span < SHORTEST {
                 let why = format!("is {span:?}, but must be zero or at least {SHORTEST:?}");
-                return Err((key.to_owned(), why));
+                return Err(InvalidSetting::new(key, why));
             }
         }
         if protocol.demote_upgrades && !protocol.convdeadlk {
-            return Err(("demote_upgrades".to_owned(), "requires `convdeadlk = true`".to_owned()));
+            return Err(InvalidSetting::new("demote_upgrades", "requires `convdeadlk = true`"));
         }
         Ok(protocol)
     }
@@ -315,7 +316,7 @@ impl Protocol for Dlm {
     fn promises(&self) -> Vec<Promise> {
         let disks = Assumption::ClientDisksKeepSyncedWrites;
         let data = Assumption::StorageKeepsWrites;
-        let fenced = |least| [Assumption::FencingAtLeast(least), disks, data];
+        let fenced = |min| [Assumption::FencingAtLeast(min), disks, data];
         let mut promises = vec![
             Promise::of(Guarantee::GrantExclusion, [disks]),
             Promise::of(Guarantee::FencedWrites, fenced(Fencing::Writes)),
@@ -345,6 +346,10 @@ impl Protocol for Dlm {
             });
         }
         promises
+    }
+
+    fn is_call_timeout(&self, timer: &DlmTimer) -> bool {
+        matches!(timer, DlmTimer::Timeout(..))
     }
 
     fn semantics(&self) -> Semantics {

@@ -130,21 +130,24 @@ impl DlmNode {
     }
 
     /// Returns its own locks.
-    pub fn claims(&self) -> &BTreeMap<LockId, DlmClaim> {
+    #[cfg(test)]
+    pub(crate) fn claims(&self) -> &BTreeMap<LockId, DlmClaim> {
         &self.claims
     }
 
     /// Returns the resources that it is the master of.
-    pub fn resources(&self) -> &BTreeMap<LockId, DlmResource> {
+    #[cfg(test)]
+    pub(crate) fn resources(&self) -> &BTreeMap<LockId, DlmResource> {
         &self.resources
     }
 
     /// Returns the nodes that it waits for before it grants anything.
-    pub fn missing(&self) -> &BTreeSet<ClientId> {
+    #[cfg(test)]
+    pub(crate) fn missing(&self) -> &BTreeSet<ClientId> {
         &self.missing
     }
 
-    fn tell(&mut self, to: ClientId, body: DlmBody, fx: &mut Effects<Self>) {
+    fn send(&mut self, to: ClientId, body: DlmBody, fx: &mut Effects<Self>) {
         let message = DlmMessage { view: self.view.clone(), body };
         if to == self.me.client {
             self.own.push_back(message);
@@ -229,7 +232,7 @@ impl DlmNode {
             true => DlmBody::Lookup(lock),
             false => DlmBody::Request(lock, request),
         };
-        self.tell(self.master_or_directory(lock), body, fx);
+        self.send(self.master_or_directory(lock), body, fx);
     }
 
     /// Begins to count how long the application waits.
@@ -342,7 +345,7 @@ impl DlmNode {
         }
     }
 
-    fn hear(&mut self, from: ClientId, message: DlmMessage, fx: &mut Effects<Self>) {
+    fn on_message(&mut self, from: ClientId, message: DlmMessage, fx: &mut Effects<Self>) {
         if from.index() >= self.nodes || !self.is_of_this_view(from, &message.view, fx) {
             return;
         }
@@ -364,7 +367,7 @@ impl DlmNode {
             DlmBody::Search(way) => self.pass_search(&way, fx),
             DlmBody::InTheWay(way) => self.follow(&way, fx),
             DlmBody::Victim(wait) => self.give_up(wait, fx),
-            DlmBody::Beat(number) => self.tell(from, DlmBody::Alive(number), fx),
+            DlmBody::Beat(number) => self.send(from, DlmBody::Alive(number), fx),
             DlmBody::Alive(number) => self.is_alive(from, number, fx),
         }
     }
@@ -389,12 +392,12 @@ impl Node for DlmNode {
                 self.acquire(locks.only(), locks.mode(), fx);
             }
             Input::Command(Command::Release { lock }) => self.release(lock, fx),
-            Input::Message { from: NodeId::Client(from), body } => self.hear(from, body, fx),
+            Input::Message { from: NodeId::Client(from), body } => self.on_message(from, body, fx),
             Input::Fired(timer) => self.fire(timer, fx),
             _ => {}
         }
         while let Some(message) = self.own.pop_front() {
-            self.hear(self.me.client, message, fx);
+            self.on_message(self.me.client, message, fx);
         }
     }
 }

@@ -17,7 +17,7 @@ use locklab_contract::prelude::*;
 
 /// The lock of one node on a resource.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub struct NodeLock {
+pub(crate) struct NodeLock {
     /// The number of its newest request.
     pub number: u64,
     /// The mode that it is granted; `None` if it has no lock.
@@ -48,7 +48,7 @@ pub(super) type DlmNotices = Vec<(ClientId, DlmNotice)>;
 
 /// A resource, as its master keeps it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub struct DlmResource {
+pub(crate) struct DlmResource {
     locks: BTreeMap<ClientId, NodeLock>,
     converting: Vec<ClientId>,
     waiting: Vec<ClientId>,
@@ -57,17 +57,20 @@ pub struct DlmResource {
 
 impl DlmResource {
     /// Returns the locks of all nodes that have ever asked.
-    pub fn locks(&self) -> &BTreeMap<ClientId, NodeLock> {
+    #[cfg(test)]
+    pub(crate) fn locks(&self) -> &BTreeMap<ClientId, NodeLock> {
         &self.locks
     }
 
     /// Returns the nodes that convert, and then those that wait: each in its order.
-    pub fn lines(&self) -> [&[ClientId]; 2] {
+    #[cfg(test)]
+    pub(crate) fn lines(&self) -> [&[ClientId]; 2] {
         [&self.converting, &self.waiting]
     }
 
     /// Returns the value block.
-    pub fn value(&self) -> u64 {
+    #[cfg(test)]
+    pub(crate) fn value(&self) -> u64 {
         self.value
     }
 
@@ -135,7 +138,7 @@ impl DlmResource {
         } else if rules.noqueue || (asked.in_use && self.denies_upgrade(rules, node)) {
             self.refuse(node, notices);
         } else {
-            self.stand_in_line(rules, node);
+            self.enqueue_waiter(rules, node);
         }
     }
 
@@ -170,7 +173,7 @@ impl DlmResource {
     }
 
     /// Adds a node that cannot be granted what it wants to one of the lines.
-    fn stand_in_line(&mut self, rules: Dlm, node: ClientId) {
+    fn enqueue_waiter(&mut self, rules: Dlm, node: ClientId) {
         if self.locks.get(&node).is_none_or(|lock| lock.granted.is_none()) {
             return self.waiting.push(node);
         }
@@ -260,7 +263,7 @@ impl DlmResource {
             (Some(_), Some(_)) if self.denies_upgrade(rules, node) => {
                 self.refuse(node, &mut Vec::new());
             }
-            (Some(_), Some(_)) => self.stand_in_line(rules, node),
+            (Some(_), Some(_)) => self.enqueue_waiter(rules, node),
             (Some(_), None) => self.waiting.push(node),
         }
     }

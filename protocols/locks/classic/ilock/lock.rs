@@ -24,7 +24,7 @@ pub use member::{MemberLine, MemberServer, MemberTimeout, MemberTimer};
 
 use super::ticket::{REPEAT, TicketMessage, TicketRequest};
 use locklab_contract::contract::Pace;
-use locklab_contract::family::{CompiledFamily, Family, ListedLock};
+use locklab_contract::family::{CompiledFamily, Family, InvalidSetting, ListedLock};
 use locklab_contract::goal::Goal;
 use locklab_contract::model::{ModelConfig, ModelSize, StateConstraint};
 use locklab_contract::prelude::*;
@@ -128,10 +128,10 @@ impl Family for Locks {
         vec![ListedLock { about, usual: ILock::default() }]
     }
 
-    fn on_servers(protocol: &ILock, servers: usize) -> Option<Result<ILock, String>> {
+    fn on_servers(protocol: &ILock, servers: usize) -> Option<Result<ILock, InvalidSetting>> {
         Some(match servers {
             2..100 => Ok(ILock { servers, ..*protocol }),
-            _ => Err("must be between 2 and 99".to_owned()),
+            _ => Err(InvalidSetting::servers("must be between 2 and 99")),
         })
     }
 

@@ -77,12 +77,12 @@ impl MemberServer {
     }
 
     /// Returns true if it owns the partition, by its own belief.
-    pub fn leads(&self) -> bool {
+    pub(crate) fn leads(&self) -> bool {
         self.oldest() == self.me
     }
 
     /// Returns the owner of a lock, by its lines or its backups.
-    pub fn owner(&self, lock: LockId) -> Option<Owner> {
+    pub(crate) fn owner(&self, lock: LockId) -> Option<Owner> {
         Some(self.lines.get(&lock)?.requests.first()?.owner)
     }
 

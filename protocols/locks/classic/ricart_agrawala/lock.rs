@@ -123,7 +123,7 @@ impl Protocol for RicartAgrawala {
             disks,
             Assumption::TimeFor(pace),
         ];
-        let fenced = |least| [Assumption::FencingAtLeast(least), disks, data];
+        let fenced = |min| [Assumption::FencingAtLeast(min), disks, data];
         vec![
             Promise::of(Guarantee::GrantExclusion, [disks]),
             Promise::of(Guarantee::MutualExclusion, [disks]),

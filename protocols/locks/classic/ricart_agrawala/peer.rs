@@ -54,11 +54,6 @@ impl Peer {
         }
     }
 
-    /// Returns its own requests.
-    pub fn requests(&self) -> &BTreeMap<LockId, PeerRequest> {
-        &self.requests
-    }
-
     fn others(&self) -> impl Iterator<Item = ClientId> + use<> {
         let me = self.me.client;
         (0..self.clients).map(ClientId::at).filter(move |other| *other != me)

@@ -27,7 +27,8 @@ impl ShardedClient {
     }
 
     /// Returns the places that it was told.
-    pub fn places(&self) -> &BTreeMap<SlotId, SlotPlace> {
+    #[cfg(test)]
+    pub(crate) fn places(&self) -> &BTreeMap<SlotId, SlotPlace> {
         &self.places
     }
 

@@ -36,7 +36,9 @@ pub use server::{ShardedServer, ShardedTimer, SlotChange, SlotRecord, SlotRecord
 
 use crate::ticket::{self, Lines};
 use locklab_contract::contract::Pace;
-use locklab_contract::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
+use locklab_contract::family::{
+    CompiledFamily, Draw, DrawnValues, Family, InvalidSetting, ListedLock,
+};
 use locklab_contract::model::{ModelConfig, ModelSize};
 use locklab_contract::prelude::*;
 use locklab_contract::text::optional_duration;
@@ -110,7 +112,7 @@ impl Default for ShardedLock {
 
 impl ShardedLock {
     /// Returns the slot of a lock.
-    pub fn slot(&self, lock: LockId) -> SlotId {
+    pub(crate) fn slot(&self, lock: LockId) -> SlotId {
         let slots = u64::from(self.slots);
         let number = u64::from(lock.0);
         let slot = match self.placement {
@@ -160,8 +162,11 @@ impl Family for Locks {
         &[("sharding", "sharded"), ("partitioned", "sharded"), ("hash-slots", "sharded")]
     }
 
-    fn on_servers(protocol: &ShardedLock, servers: usize) -> Option<Result<ShardedLock, String>> {
-        let wrong = "must be between 1 and 64".to_owned();
+    fn on_servers(
+        protocol: &ShardedLock,
+        servers: usize,
+    ) -> Option<Result<ShardedLock, InvalidSetting>> {
+        let wrong = InvalidSetting::servers("must be between 1 and 64");
         let right = (1..=64).contains(&servers);
         Some(if right { Ok(ShardedLock { servers, ..*protocol }) } else { Err(wrong) })
     }

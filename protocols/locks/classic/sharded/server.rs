@@ -142,43 +142,43 @@ impl ShardedServer {
     }
 
     /// Returns the newest place of a lock's slot that the server knows.
-    pub fn place(&self, lock: LockId) -> SlotPlace {
+    pub(crate) fn place(&self, lock: LockId) -> SlotPlace {
         self.slot_of(lock).place
     }
 
     /// Returns the place that the server gives a lock's slot to, if it does.
-    pub fn leaves_for(&self, lock: LockId) -> Option<SlotPlace> {
+    pub(crate) fn leaves_for(&self, lock: LockId) -> Option<SlotPlace> {
         self.slot_of(lock).leaves_for
     }
 
     /// Returns true if the server answers questions about a lock.
-    pub fn serves(&self, lock: LockId) -> bool {
+    pub(crate) fn serves(&self, lock: LockId) -> bool {
         self.slot_of(lock).is_served_by(self.me)
     }
 
     /// Returns the first in the line for a lock, by the lines that the server has.
-    pub fn owner(&self, lock: LockId) -> Option<Owner> {
+    pub(crate) fn owner(&self, lock: LockId) -> Option<Owner> {
         self.slot_of(lock).tickets.owner(lock)
     }
 
     /// Returns true if any lock has an owner by these lines.
-    pub fn has_owner(&self) -> bool {
+    pub(crate) fn has_owner(&self) -> bool {
         let mut lines = self.slots.values().flat_map(|slot| slot.tickets.lines().0.values());
         lines.any(|line| !line.tickets.is_empty())
     }
 
     /// Returns the slot that came or went last, in this life of the server.
-    pub fn last_moved(&self) -> Option<SlotId> {
+    pub(crate) fn last_moved(&self) -> Option<SlotId> {
         self.last_moved
     }
 
     /// Returns true if a slot is at this server, even if it is about to go; false if it has no such slot.
-    pub fn has(&self, slot: SlotId) -> bool {
+    pub(crate) fn has(&self, slot: SlotId) -> bool {
         self.slots.get(&slot).is_some_and(|slot| slot.place.server == self.me)
     }
 
     /// Returns the slots that the server serves.
-    pub fn served(&self) -> impl Iterator<Item = SlotId> + '_ {
+    pub(crate) fn served(&self) -> impl Iterator<Item = SlotId> + '_ {
         let served = self.slots.iter().filter(|(_, slot)| slot.is_served_by(self.me));
         served.map(|(id, _)| *id)
     }
@@ -330,7 +330,7 @@ impl ShardedServer {
         }
     }
 
-    fn hear_server(&mut self, from: ServerId, body: ShardedMessage, fx: &mut Effects<Self>) {
+    fn on_server_message(&mut self, from: ServerId, body: ShardedMessage, fx: &mut Effects<Self>) {
         match body {
             ShardedMessage::Hand(moves, lines) => self.take_over(from.into(), moves, lines, fx),
             ShardedMessage::Taken(moves) => self.arrived(moves, fx),
@@ -368,7 +368,9 @@ impl Node for ShardedServer {
             Input::Message { from, body: ShardedMessage::Ticket(body) } => {
                 self.ticket(from, body, fx);
             }
-            Input::Message { from: NodeId::Server(from), body } => self.hear_server(from, body, fx),
+            Input::Message { from: NodeId::Server(from), body } => {
+                self.on_server_message(from, body, fx)
+            }
             Input::Fired(ShardedTimer::Move) => self.ask_for_slot(fx),
             Input::Fired(ShardedTimer::HandOver) => self.hand_over(fx),
             Input::Fired(ShardedTimer::Look) => self.look(fx),

@@ -64,7 +64,7 @@ impl TicketClient {
     }
 
     /// Sends what the client waits for an answer to once more, if there is something at this lock.
-    pub fn ask_again(&self, lock: LockId, fx: &mut Effects<Self>) {
+    pub(crate) fn ask_again(&self, lock: LockId, fx: &mut Effects<Self>) {
         if let Some((request, phase)) = self.requests.get(&lock) {
             Self::ask(*request, *phase, fx);
         }

@@ -70,7 +70,7 @@ pub enum TicketMessage {
 
 impl TicketMessage {
     /// Returns the lock that it is about.
-    pub fn lock(&self) -> LockId {
+    pub(crate) fn lock(&self) -> LockId {
         let (Self::Take(request)
         | Self::Serve(request, _)
         | Self::Return(request)
@@ -163,7 +163,7 @@ pub(crate) fn promises_at(pace: Pace, others: &[Assumption]) -> Vec<Promise> {
         Assumption::StorageComesBack,
         disks,
     ];
-    let fenced = |least| [Assumption::FencingAtLeast(least), disks, data];
+    let fenced = |min| [Assumption::FencingAtLeast(min), disks, data];
     vec![
         Promise::of(Guarantee::GrantExclusion, [disks]),
         Promise::of(Guarantee::MutualExclusion, [disks]),

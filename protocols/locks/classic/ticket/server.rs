@@ -53,17 +53,17 @@ pub struct TicketServer {
 
 impl TicketServer {
     /// Creates a server with these lines.
-    pub fn new(lines: Lines) -> Self {
+    pub(crate) fn new(lines: Lines) -> Self {
         Self { lines }
     }
 
     /// Returns the owner of a lock.
-    pub fn owner(&self, lock: LockId) -> Option<Owner> {
+    pub(crate) fn owner(&self, lock: LockId) -> Option<Owner> {
         Some(self.lines.0.get(&lock)?.tickets.first()?.request.owner)
     }
 
     /// Returns the lines, as they are in memory.
-    pub fn lines(&self) -> &Lines {
+    pub(crate) fn lines(&self) -> &Lines {
         &self.lines
     }
 

@@ -1,11 +1,11 @@
 //! Two-phase commit with a crash: no participant is left in doubt, and no two nodes disagree.
 
 use super::host::{CrashAt, Host, Hosted};
-use locklab_protocols::contract::Span;
+use locklab_contract::contract::Span;
+use locklab_contract::prelude::*;
 use locklab_protocols::locks::two_phase::{
     ConflictPolicy, Placement, TwoPhase, TwoPhaseServer, TwoPhaseSettings,
 };
-use locklab_protocols::prelude::*;
 
 impl Hosted for TwoPhase {
     const HOLD: Duration = Duration::from_millis(200);

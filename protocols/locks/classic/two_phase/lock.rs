@@ -65,7 +65,7 @@ pub mod client;
 pub mod coordinator;
 pub mod message;
 pub mod models;
-pub mod participant;
+pub(crate) mod participant;
 
 mod agreement;
 #[cfg(test)]
@@ -79,6 +79,7 @@ mod server;
 mod settings;
 #[cfg(test)]
 mod testing;
+mod unfinished;
 
 pub use effects::{ServerChange, ServerTimer};
 pub use protocol::{Locks, TwoPhase};

@@ -21,7 +21,7 @@ pub struct Commit {
 
 impl Commit {
     /// Returns the locks that are committed.
-    pub fn locks(&self) -> Vec<LockId> {
+    pub(crate) fn locks(&self) -> Vec<LockId> {
         self.tokens.keys().copied().collect()
     }
 }
@@ -43,7 +43,7 @@ pub enum LogChange {
 
 impl CoordinatorLog {
     /// Returns the commit of an attempt, if it is not forgotten.
-    pub fn get(&self, attempt: AttemptId) -> Option<&Commit> {
+    pub(crate) fn get(&self, attempt: AttemptId) -> Option<&Commit> {
         self.commits.get(&attempt)
     }
 

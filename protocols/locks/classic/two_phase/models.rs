@@ -12,7 +12,7 @@ use locklab_contract::model::{Bounds, CrashingNodes, Landmark, ModelConfig, Mode
 use std::sync::Arc;
 
 /// Returns the configurations of `two-phase` that are checked in this size.
-pub fn two_phase_configs(size: ModelSize) -> Vec<ModelConfig<TwoPhase>> {
+pub(crate) fn two_phase_configs(size: ModelSize) -> Vec<ModelConfig<TwoPhase>> {
     if !size.has_several_servers() {
         return Vec::new();
     }
@@ -174,7 +174,7 @@ pub fn two_phase(size: TwoPhaseSize) -> ModelConfig<TwoPhase> {
     }
     // A coordinator that dies has told the first participants, and not any.
     if crashes == 0 {
-        config = with_alike_nodes(config, coordinators);
+        config = with_symmetric_nodes(config, coordinators);
     }
     if usize::from(crashes) >= coordinators && server_timers == 0 {
         config.landmarks = vec![blocked(participants)];
@@ -182,11 +182,14 @@ pub fn two_phase(size: TwoPhaseSize) -> ModelConfig<TwoPhase> {
     config
 }
 
-fn with_alike_nodes(config: ModelConfig<TwoPhase>, coordinators: usize) -> ModelConfig<TwoPhase> {
-    let mut config = config.with_alike_nodes(coordinators + 1);
+fn with_symmetric_nodes(
+    config: ModelConfig<TwoPhase>,
+    coordinators: usize,
+) -> ModelConfig<TwoPhase> {
+    let mut config = config.with_symmetric_nodes(coordinators + 1);
     if coordinators > 1 {
         // Clients begin with different coordinators.
-        config.alike.remove(0);
+        config.symmetric_nodes.remove(0);
     }
     config
 }
@@ -195,7 +198,7 @@ fn with_alike_nodes(config: ModelConfig<TwoPhase>, coordinators: usize) -> Model
 /// after a refusal the next one.
 pub fn two_phase_connected(size: TwoPhaseSize, retries: u8) -> ModelConfig<TwoPhase> {
     // What is told may be lost there, so it makes no difference who is told first.
-    let mut config = with_alike_nodes(two_phase(size), size.coordinators).on_connections();
+    let mut config = with_symmetric_nodes(two_phase(size), size.coordinators).on_connections();
     config.bounds.retries = retries;
     config
 }

@@ -1,14 +1,13 @@
 //! The protocol: the configuration value that builds servers and clients.
 
-use super::agreement;
-use super::client::Client;
+use super::client::{Client, TwoPhaseClientTimer};
 use super::message::TwoPhaseMessage;
-use super::models;
 use super::server::{ServerDisk, TwoPhaseServer};
 use super::settings::{ConflictPolicy, TwoPhaseSettings};
+use super::{agreement, models, unfinished};
 use locklab_contract::contract::Erased;
 use locklab_contract::contract::specification::Specification;
-use locklab_contract::family::{Draw, DrawnValues, Family, ListedLock};
+use locklab_contract::family::{Draw, DrawnValues, Family, InvalidSetting, ListedLock};
 use locklab_contract::margin::check_validity;
 use locklab_contract::model::{ModelConfig, ModelSize};
 use locklab_contract::prelude::*;
@@ -90,13 +89,13 @@ impl Family for Locks {
     }
 
     /// Keeps the number of coordinators; all other servers are participants.
-    fn on_servers(protocol: &TwoPhase, servers: usize) -> Option<Result<TwoPhase, String>> {
+    fn on_servers(protocol: &TwoPhase, servers: usize) -> Option<Result<TwoPhase, InvalidSetting>> {
         let coordinators = protocol.settings.coordinators;
         Some(match servers.checked_sub(coordinators) {
-            None | Some(0) => {
-                Err(format!("must be more than {coordinators}, the number of coordinators"))
-            }
-            Some(1_001..) => Err("leaves more than 1000 participants".to_owned()),
+            None | Some(0) => Err(InvalidSetting::servers(format!(
+                "must be more than {coordinators}, the number of coordinators"
+            ))),
+            Some(1_001..) => Err(InvalidSetting::servers("leaves more than 1000 participants")),
             Some(participants) => {
                 Ok(TwoPhase { settings: TwoPhaseSettings { participants, ..protocol.settings } })
             }
@@ -104,7 +103,7 @@ impl Family for Locks {
     }
 
     /// Removes the lease if the settings disable it, or if nothing ever times out.
-    fn settled(protocol: TwoPhase) -> Result<TwoPhase, (String, String)> {
+    fn settled(protocol: TwoPhase) -> Result<TwoPhase, InvalidSetting> {
         let TwoPhaseSettings { without_lease, conflict, .. } = protocol.settings;
         let lease = protocol.settings.lease.filter(|_| !without_lease && conflict.has_timeouts());
         let settings = TwoPhaseSettings { lease, ..protocol.settings };
@@ -191,6 +190,14 @@ impl Protocol for TwoPhase {
 
     fn specification(&self) -> Option<Specification> {
         Some(Specification::Proved)
+    }
+
+    fn unfinished_work(&self, servers: Servers<'_, Self>, _: &[&Client]) -> Option<String> {
+        unfinished::work(servers)
+    }
+
+    fn is_call_timeout(&self, timer: &TwoPhaseClientTimer) -> bool {
+        matches!(timer, TwoPhaseClientTimer::GiveUp(_) | TwoPhaseClientTimer::ReleaseOver(..))
     }
 
     fn configured_lease(&self) -> Option<Duration> {

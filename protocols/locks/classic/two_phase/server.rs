@@ -65,7 +65,7 @@ impl TwoPhaseServer {
     }
 
     /// Returns the coordinator, if the server is one.
-    pub fn as_coordinator(&self) -> Option<&Coordinator> {
+    pub(crate) fn as_coordinator(&self) -> Option<&Coordinator> {
         match self {
             Self::Coordinator(coordinator) => Some(coordinator),
             Self::Participant(_) => None,
@@ -73,7 +73,7 @@ impl TwoPhaseServer {
     }
 
     /// Returns the participant, if the server is one.
-    pub fn as_participant(&self) -> Option<&Participant> {
+    pub(crate) fn as_participant(&self) -> Option<&Participant> {
         match self {
             Self::Coordinator(_) => None,
             Self::Participant(participant) => Some(participant),

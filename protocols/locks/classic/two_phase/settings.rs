@@ -150,36 +150,36 @@ mod spread {
 
 impl ConflictPolicy {
     /// Returns true if waits have timeouts.
-    pub fn has_timeouts(self) -> bool {
+    pub(crate) fn has_timeouts(self) -> bool {
         self != Self::Bare
     }
 
     /// Returns true if participants are contacted one at a time.
-    pub fn in_order(self) -> bool {
+    pub(crate) fn in_order(self) -> bool {
         self == Self::Wait
     }
 
     /// Returns true if an attempt may wait for a lock.
-    pub fn waits(self) -> bool {
+    pub(crate) fn waits(self) -> bool {
         self != Self::Refuse
     }
 }
 
 impl TwoPhaseSettings {
     /// Returns true if this server is a coordinator: the first ones are.
-    pub fn coordinates(&self, server: ServerId) -> bool {
+    pub(crate) fn coordinates(&self, server: ServerId) -> bool {
         server.index() < self.coordinators
     }
 
     /// Returns the coordinator for a request. A retransmission goes to the same coordinator, and a
     /// new request to the next.
-    pub fn coordinator_of(&self, request: TwoPhaseRequest) -> ServerId {
+    pub(crate) fn coordinator_of(&self, request: TwoPhaseRequest) -> ServerId {
         let turn = request.owner.client.index() + request.number as usize;
         ServerId::at(turn.saturating_sub(1) % self.coordinators)
     }
 
     /// Returns the participants that guard a lock.
-    pub fn guards(&self, lock: LockId) -> BTreeSet<ServerId> {
+    pub(crate) fn guards(&self, lock: LockId) -> BTreeSet<ServerId> {
         let participant = |index| ServerId::at(self.coordinators + index);
         match self.placement {
             Placement::Everywhere => (0..self.participants).map(participant).collect(),
@@ -188,7 +188,7 @@ impl TwoPhaseSettings {
     }
 
     /// Returns true if this participant is one of those that [guard](Self::guards) a lock.
-    pub fn is_guard(&self, participant: ServerId, lock: LockId) -> bool {
+    pub(crate) fn is_guard(&self, participant: ServerId, lock: LockId) -> bool {
         let Some(index) = participant.index().checked_sub(self.coordinators) else { return false };
         match self.placement {
             Placement::Everywhere => index < self.participants,
@@ -197,12 +197,12 @@ impl TwoPhaseSettings {
     }
 
     /// Returns the participants that guard any of these locks, in order.
-    pub fn guards_of(&self, locks: &[LockId]) -> BTreeSet<ServerId> {
+    pub(crate) fn guards_of(&self, locks: &[LockId]) -> BTreeSet<ServerId> {
         locks.iter().flat_map(|lock| self.guards(*lock)).collect()
     }
 
     /// Returns how long the coordinator waits for votes; `None` if there is no timeout.
-    pub fn patience(&self) -> Option<Duration> {
+    pub(crate) fn patience(&self) -> Option<Duration> {
         match self.conflict {
             ConflictPolicy::Refuse => Some(self.vote_timeout),
             ConflictPolicy::Bare => None,
@@ -222,12 +222,13 @@ impl TwoPhaseSettings {
     /// Returns the real time between the end of the validity and the lease expiry, if the holder's
     /// clock is slow and a participant's is fast by `rate` percent; `None` if the lease may expire
     /// first.
-    pub fn slack(&self, rate: u32) -> Option<Duration> {
+    #[cfg(test)]
+    pub(crate) fn slack(&self, rate: u32) -> Option<Duration> {
         self.margin()?.slack(rate)
     }
 
     /// Returns the largest clock drift, in percent, that the margin covers.
-    pub fn rate_bound(&self) -> u32 {
+    pub(crate) fn rate_bound(&self) -> u32 {
         self.margin().map_or(0, Margin::rate_bound)
     }
 
@@ -250,7 +251,7 @@ impl TwoPhaseSettings {
     pub(super) fn promises(&self) -> Vec<Promise> {
         let disks = Assumption::DisksKeepSyncedWrites;
         let storage = Assumption::StorageKeepsWrites;
-        let fenced = |least| [Assumption::FencingAtLeast(least), storage, disks];
+        let fenced = |min| [Assumption::FencingAtLeast(min), storage, disks];
         let mut promises = vec![
             Promise::of(Guarantee::Agreement, [disks]),
             Promise::of(Guarantee::GrantExclusion, [disks]),
@@ -293,7 +294,7 @@ impl TwoPhaseSettings {
             // No client could use a grant.
             return Vec::new();
         }
-        let most = if self.conflict.waits() { CONTENDERS.1 } else { CONTENDERS.0 };
+        let max = if self.conflict.waits() { CONTENDERS.1 } else { CONTENDERS.0 };
         // A client that times out rejoins the end of the queue, so the others must finish before
         // that.
         let hold = match self.conflict.waits() {
@@ -302,7 +303,7 @@ impl TwoPhaseSettings {
         };
         let link = self.slowest_link(lease);
         let fair = [
-            Assumption::ClientsAtMost(most),
+            Assumption::ClientsAtMost(max),
             Assumption::HoldAtMost(hold.min(validity / 4)),
             Assumption::ClockRateWithinPercent(self.rate_bound()),
             Assumption::ServersGoneAtMost(0),
@@ -428,10 +429,10 @@ mod tests {
         kept.retain(|promise| promise.guarantee == Guarantee::LeaseKept);
         assert_eq!(kept.len(), 1);
         let sync = kept[0].assumes.iter().find_map(|assumption| match assumption {
-            Assumption::SyncAtMost(most) => Some(*most),
+            Assumption::SyncAtMost(max) => Some(*max),
             _ => None,
         });
-        assert!(sync.is_some_and(|most| most < lease / 12), "{sync:?}");
+        assert!(sync.is_some_and(|max| max < lease / 12), "{sync:?}");
     }
 
     #[test]

@@ -63,6 +63,11 @@
 (define-fun commits ((a Attempt)) Bool (and (committed new a) (not (committed old a))))
 (define-fun renounces ((a Attempt)) Bool (and (renounced new a) (not (renounced old a))))
 
+; The step to this state announces a grant of the lock. The proof's history must have all of these.
+(define-fun grants ((s State) (a Attempt) (t Int)) Bool
+  (and (wants a)
+       (exists ((m Message)) (and (sends s m) (= (kind m) commit) (= (attempt m) a) (= (token-of m) t)))))
+
 ;;; Every step. Only a deletion may stay unsynced: that is the saving of presumed abort.
 
 (assert (! (forall ((a Attempt)) (=> (decides a) synced))

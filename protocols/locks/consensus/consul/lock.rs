@@ -22,7 +22,9 @@ use super::raft::models::{of_service, service_with_faults};
 use super::raft::service::{Belief, SessionRules};
 use super::raft::{Raft, RaftSettings};
 use locklab_contract::contract::{Clock, Sharing};
-use locklab_contract::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
+use locklab_contract::family::{
+    CompiledFamily, Draw, DrawnValues, Family, InvalidSetting, ListedLock,
+};
 use locklab_contract::model::{ModelConfig, ModelSize};
 use std::time::Duration;
 
@@ -97,11 +99,11 @@ impl Family for Locks {
         ])
     }
 
-    fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, String>> {
+    fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, InvalidSetting>> {
         Some(protocol.on(servers))
     }
 
-    fn settled(mut protocol: Raft) -> Result<Raft, (String, String)> {
+    fn settled(mut protocol: Raft) -> Result<Raft, InvalidSetting> {
         // `api.Lock` omits a zero delay from its request, so the server applies its default.
         if protocol.settings.blocking_queries && protocol.settings.lock_delay.is_zero() {
             protocol.settings.lock_delay = DEFAULT_LOCK_DELAY;

@@ -21,7 +21,7 @@ use super::raft::Raft;
 use super::raft::models::{of_service, service_with_faults};
 use super::raft::service::{Belief, SessionRules};
 use locklab_contract::contract::{Clock, Sharing};
-use locklab_contract::family::{CompiledFamily, Draw, Family, ListedLock};
+use locklab_contract::family::{CompiledFamily, Draw, Family, InvalidSetting, ListedLock};
 use locklab_contract::model::{ModelConfig, ModelSize};
 use std::time::Duration;
 
@@ -88,11 +88,11 @@ impl Family for Locks {
         ])
     }
 
-    fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, String>> {
+    fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, InvalidSetting>> {
         Some(protocol.on(servers))
     }
 
-    fn settled(mut protocol: Raft) -> Result<Raft, (String, String)> {
+    fn settled(mut protocol: Raft) -> Result<Raft, InvalidSetting> {
         // etcd raises a TTL to one and a half election timeouts, rounded up to whole seconds.
         let seconds = (protocol.settings.election_timeout * 3 / 2).as_millis().div_ceil(1000);
         protocol.settings.lease = protocol.settings.lease.max(Duration::from_secs(seconds as u64));

@@ -22,7 +22,7 @@ use super::raft::Raft;
 use super::raft::models::{of_service, service_with_faults};
 use super::raft::service::{Belief, SessionRules};
 use locklab_contract::contract::{Clock, Sharing};
-use locklab_contract::family::{CompiledFamily, Draw, Family, ListedLock};
+use locklab_contract::family::{CompiledFamily, Draw, Family, InvalidSetting, ListedLock};
 use locklab_contract::model::{ModelConfig, ModelSize};
 use std::time::Duration;
 
@@ -92,11 +92,11 @@ impl Family for Locks {
         unused
     }
 
-    fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, String>> {
+    fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, InvalidSetting>> {
         Some(protocol.on(servers))
     }
 
-    fn settled(protocol: Raft) -> Result<Raft, (String, String)> {
+    fn settled(protocol: Raft) -> Result<Raft, InvalidSetting> {
         protocol.settled()
     }
 

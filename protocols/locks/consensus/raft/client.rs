@@ -143,7 +143,7 @@ impl RaftClient {
     }
 
     /// Returns its session, if one is open.
-    pub fn session(&self) -> Option<SessionId> {
+    pub(crate) fn session(&self) -> Option<SessionId> {
         match self.session {
             SessionState::Open(session) => Some(session),
             _ => None,
@@ -151,17 +151,18 @@ impl RaftClient {
     }
 
     /// Returns the server that it asks.
-    pub fn leader(&self) -> ServerId {
+    #[cfg(test)]
+    pub(crate) fn leader(&self) -> ServerId {
         self.leader
     }
 
     /// Returns its requests that are not over yet.
-    pub fn asked(&self) -> &BTreeMap<Sequence, PendingRequest> {
+    pub(crate) fn asked(&self) -> &BTreeMap<Sequence, PendingRequest> {
         &self.pending
     }
 
     /// Returns the locks that it holds, with the number of releases that free each.
-    pub fn held(&self) -> &BTreeMap<LockId, u32> {
+    pub(crate) fn held(&self) -> &BTreeMap<LockId, u32> {
         &self.held
     }
 

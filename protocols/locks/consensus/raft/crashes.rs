@@ -2,9 +2,9 @@
 //! changes and snapshots.
 
 use super::host::{CrashAt, Host, Hosted};
-use locklab_protocols::contract::Span;
+use locklab_contract::contract::Span;
+use locklab_contract::prelude::*;
 use locklab_protocols::locks::raft::{Raft, RaftSettings, RaftTimer};
-use locklab_protocols::prelude::*;
 
 impl Hosted for Raft {
     const HOLD: Duration = Duration::from_millis(100);

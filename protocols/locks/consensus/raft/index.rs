@@ -11,12 +11,12 @@ pub struct Index(pub u64);
 
 impl Index {
     /// Returns the next index.
-    pub fn next(self) -> Self {
+    pub(crate) fn next(self) -> Self {
         Self(self.0 + 1)
     }
 
     /// Returns the index before; 0 stays 0.
-    pub fn previous(self) -> Self {
+    pub(crate) fn previous(self) -> Self {
         Self(self.0.saturating_sub(1))
     }
 }

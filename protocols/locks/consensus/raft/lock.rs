@@ -68,16 +68,20 @@ mod step;
 #[cfg(test)]
 mod testing;
 mod tolerances;
+mod unfinished;
+mod upgrade;
 
 pub use client::{PendingRequest, RaftClient, RaftClientTimer};
 pub use disk::{RaftChange, RaftDisk, Snapshot};
 pub use server::{RaftServer, RaftTimer};
 pub use service::LockService;
 pub use settings::RaftSettings;
-pub use state::{AnswerRecord, IncomingSnapshot, Leader, OutgoingSnapshot, Progress, Read, State};
+pub use state::{Leader, OutgoingSnapshot, Progress, Read, State};
 
 use locklab_contract::contract::Erased;
-use locklab_contract::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
+use locklab_contract::family::{
+    CompiledFamily, Draw, DrawnValues, Family, InvalidSetting, ListedLock,
+};
 use locklab_contract::model::{ModelConfig, ModelSize};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -108,26 +112,28 @@ impl Raft {
     /// # Errors
     ///
     /// If the number is out of range.
-    pub(crate) fn on(&self, servers: usize) -> Result<Self, String> {
+    pub(crate) fn on(&self, servers: usize) -> Result<Self, InvalidSetting> {
         match servers {
-            ..3 => Err("is less than 3, which tolerates no server failure".to_owned()),
+            ..3 => {
+                Err(InvalidSetting::servers("is less than 3, which tolerates no server failure"))
+            }
             3..100 => Ok(Self { servers, ..self.clone() }),
-            _ => Err("exceeds the maximum of 99".to_owned()),
+            _ => Err(InvalidSetting::servers("exceeds the maximum of 99")),
         }
     }
 
     /// Implements [`Family::settled`]: checks that the settings are consistent.
-    pub(crate) fn settled(self) -> Result<Self, (String, String)> {
+    pub(crate) fn settled(self) -> Result<Self, InvalidSetting> {
         if usize::from(self.settings.first_leader) > self.servers {
             let why = format!("is not one of the {} servers", self.servers);
-            return Err(("first_leader".to_owned(), why));
+            return Err(InvalidSetting::new("first_leader", why));
         }
         let RaftSettings { election_timeout, heartbeat, .. } = self.settings;
         if election_timeout < heartbeat * 5 {
             let why = format!(
                 "is {election_timeout:?}, but must be at least five times `heartbeat` ({heartbeat:?})"
             );
-            return Err(("election_timeout".to_owned(), why));
+            return Err(InvalidSetting::new("election_timeout", why));
         }
         Ok(self)
     }
@@ -183,11 +189,11 @@ impl Family for Locks {
         ])
     }
 
-    fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, String>> {
+    fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, InvalidSetting>> {
         Some(protocol.on(servers))
     }
 
-    fn settled(protocol: Raft) -> Result<Raft, (String, String)> {
+    fn settled(protocol: Raft) -> Result<Raft, InvalidSetting> {
         protocol.settled()
     }
 

@@ -12,6 +12,7 @@ mod elections;
 mod extensions;
 mod faults;
 mod lost_disk;
+mod script;
 
 pub use elections::{RaftReach, elections};
 pub use extensions::{hand_over, reconfiguration, snapshots};
@@ -20,16 +21,14 @@ pub(crate) use faults::service_with_faults;
 pub(super) use lost_disk::lost_disk;
 
 use crate::raft::{self, Raft, RaftClientTimer, RaftTimer};
-use locklab_contract::application::AppTimer;
 use locklab_contract::contract::{Fencing, Guarantee, Servers};
 use locklab_contract::goal::Goal;
-use locklab_contract::id::{ClientId, NodeId, ServerId};
-use locklab_contract::model::{Bounds, CrashingNodes};
+use locklab_contract::id::{NodeId, ServerId};
 use locklab_contract::model::{
-    Landmark, ModelConfig, ModelSize, Prelude, PreludeStep, StateConstraint,
+    Bounds, CrashingNodes, Landmark, ModelConfig, ModelSize, StateConstraint,
 };
 use locklab_contract::system::{SystemTimer, TimerOf};
-use std::ops::RangeInclusive;
+use script::{Script, server};
 use std::sync::Arc;
 
 /// The limits of a search: how far servers and clients of the replicated log go.
@@ -144,7 +143,7 @@ impl RaftSize {
 }
 
 /// Returns the configurations of the replicated log that are checked at this size.
-pub fn raft_configs(size: ModelSize) -> Vec<ModelConfig<Raft>> {
+pub(crate) fn raft_configs(size: ModelSize) -> Vec<ModelConfig<Raft>> {
     if !size.has_several_servers() {
         return Vec::new();
     }
@@ -177,7 +176,7 @@ pub fn raft_configs(size: ModelSize) -> Vec<ModelConfig<Raft>> {
 
 /// Returns the configurations of a service that people run: two clients contend, and the session of a holder may
 /// end; or it does not, and then no two of them believe in the lock. What only servers say to each other is searched with the reference lock.
-pub fn of_service(service: &Raft, size: ModelSize) -> Vec<ModelConfig<Raft>> {
+pub(crate) fn of_service(service: &Raft, size: ModelSize) -> Vec<ModelConfig<Raft>> {
     if !size.has_several_servers() {
         return Vec::new();
     }
@@ -208,7 +207,7 @@ pub fn of_service(service: &Raft, size: ModelSize) -> Vec<ModelConfig<Raft>> {
 /// Returns the groups of nodes that are alike. Without clients, and before anything has happened,
 /// all servers are. A client asks them in the order of their numbers if it must ask again. Of the
 /// clients one has the lock, and the others stand in line.
-fn alike(size: RaftSize) -> Vec<Vec<NodeId>> {
+fn symmetric_nodes(size: RaftSize) -> Vec<Vec<NodeId>> {
     let candidate = |server: &usize| size.candidates.contains(&(*server as u32));
     let (candidates, voters): (Vec<usize>, Vec<usize>) = (1..=size.servers).partition(candidate);
     let followers = candidates.into_iter().filter(|number| size.clients == 0 || *number > 1);
@@ -234,7 +233,7 @@ fn after_a_grant(size: RaftSize, reached: usize) -> ModelConfig<Raft> {
     config.watch = vec![Guarantee::Agreement];
     config.breaks.clear();
     config.goals.clear();
-    let mut script = Script { reached, ..Script::new(size.servers) };
+    let mut script = Script::new(size.servers, reached);
     if size.clients > 0 {
         config = config.with_instant_work();
         // Applications talk to the storage all the while, and a leader to all others.
@@ -261,12 +260,10 @@ fn after_a_grant(size: RaftSize, reached: usize) -> ModelConfig<Raft> {
         (1..=size.clients).for_each(|client| script.opens_session(client));
         (1..=size.clients).for_each(|client| script.asks(client));
         script.heartbeat();
-        config.prelude = Some(Prelude {
-            about: "s1 leads, c1 holds the lock, and the other clients are queued".to_owned(),
-            steps: script.steps,
-        });
+        let about = "s1 leads, c1 holds the lock, and the other clients are queued";
+        config.prelude = Some(script.prelude(about));
     }
-    config.alike = alike(size);
+    config.symmetric_nodes = symmetric_nodes(size);
     config.constraint = Some(size.constraint((script.entries, script.rounds)));
     config.landmarks = vec![led(1, "a leader has committed an entry of its own term")];
     if size.terms > 1 {
@@ -291,20 +288,14 @@ pub fn figure_8() -> ModelConfig<Raft> {
         server_timers: u8::MAX,
         ..RaftSize::default()
     };
-    let mut script = Script::new(size.servers);
+    let mut script = Script::new(size.servers, size.servers);
     script.elect(1, 2..=2);
-    // s3 must hear of term 1 before it can win a later one.
-    script.fire(server(3), RaftTimer::Election);
-    script.ask(3, 2);
     script.elect(3, 2..=2);
     script.rounds = 1;
     let mut config = raft(size);
-    config.alike.clear();
-    config.prelude = Some(Prelude {
-        about: "s1 has led in term 1 and s3 leads in term 2, and neither entry is replicated"
-            .to_owned(),
-        steps: script.steps,
-    });
+    config.symmetric_nodes.clear();
+    let about = "s1 has led in term 1 and s3 leads in term 2, and neither entry is replicated";
+    config.prelude = Some(script.prelude(about));
     config.constraint = Some(size.constraint((0, script.rounds)));
     let name = "a leader of term 3 has committed an entry of its own term";
     config.landmarks.push(led(3, name));
@@ -318,114 +309,4 @@ pub(super) fn led(first: u64, name: &'static str) -> Landmark<Raft> {
         leaders.any(|(_, server)| server.current_term().0 >= first)
     };
     Landmark { name, is_here: Arc::new(is_here) }
-}
-
-/// A prelude that is being written.
-struct Script {
-    /// The number of servers that hear of what happens, from the first on.
-    reached: usize,
-    /// The number of servers that are a majority of all.
-    majority: usize,
-    steps: Vec<PreludeStep<Raft>>,
-    entries: u64,
-    rounds: u64,
-}
-
-fn server(number: usize) -> NodeId {
-    NodeId::Server(ServerId::at(number - 1))
-}
-
-fn client(number: usize) -> NodeId {
-    NodeId::Client(ClientId::at(number - 1))
-}
-
-impl Script {
-    fn new(servers: usize) -> Self {
-        Self {
-            reached: servers,
-            majority: servers / 2 + 1,
-            steps: Vec::new(),
-            entries: 0,
-            rounds: 0,
-        }
-    }
-
-    fn fire(&mut self, node: NodeId, timer: impl Into<Timer>) {
-        let Timer(timer) = timer.into();
-        self.steps.push(PreludeStep::Fire(node, timer));
-    }
-
-    fn deliver(&mut self, from: NodeId, to: NodeId) {
-        self.steps.push(PreludeStep::Deliver { from, to });
-    }
-
-    /// Delivers a message of one server to another, and the answer.
-    fn ask(&mut self, one: usize, other: usize) {
-        self.deliver(server(one), server(other));
-        self.deliver(server(other), server(one));
-    }
-
-    /// Makes a server win an election with the votes of these.
-    fn elect(&mut self, candidate: usize, voters: RangeInclusive<usize>) {
-        self.fire(server(candidate), RaftTimer::Election);
-        // It asks who would vote for it, and then for the votes.
-        for _ in 0..2 {
-            voters.clone().for_each(|voter| self.ask(candidate, voter));
-        }
-    }
-
-    /// Delivers a broadcast of the first server, which leads, and all answers.
-    fn answered(&mut self) {
-        self.rounds += 1;
-        (2..=self.reached).for_each(|other| self.ask(1, other));
-    }
-
-    fn elect_first(&mut self) {
-        // With itself, that is a majority.
-        self.elect(1, 2..=self.majority);
-        self.entries += 1;
-        self.answered();
-    }
-
-    fn heartbeat(&mut self) {
-        self.fire(server(1), RaftTimer::Heartbeat);
-        self.answered();
-    }
-
-    /// Makes a client begin, find the leader and open a session; its request for the lock is on its
-    /// way then.
-    fn opens_session(&mut self, number: usize) {
-        let (it, leader) = (client(number), server(1));
-        self.fire(it, AppTimer::Begin);
-        // Some clients ask another server first, and are redirected to the leader.
-        self.steps.push(PreludeStep::Finds { node: it, whom: leader });
-        self.deliver(it, leader);
-        self.entries += 1;
-        self.answered();
-        self.deliver(leader, it);
-    }
-
-    /// Puts the request of a client for the lock into the log, and tells the client what came of it.
-    fn asks(&mut self, number: usize) {
-        let (it, leader) = (client(number), server(1));
-        self.deliver(it, leader);
-        self.entries += 1;
-        self.answered();
-        self.deliver(leader, it);
-    }
-}
-
-/// A timer of any node of the replicated log.
-struct Timer(SystemTimer<RaftTimer, RaftClientTimer>);
-
-impl From<RaftTimer> for Timer {
-    fn from(timer: RaftTimer) -> Self {
-        Self(SystemTimer::Server(timer))
-    }
-}
-
-impl From<AppTimer> for Timer {
-    fn from(timer: AppTimer) -> Self {
-        Self(SystemTimer::Application(timer))
-    }
 }

@@ -16,8 +16,8 @@ impl RaftServer {
     pub(super) fn shed_repeats(&self, proposals: &mut Vec<Proposal>) {
         let log = &self.persistent.log;
         let waiting = log.last().index.0.saturating_sub(self.commit_index.0);
-        let most = self.settings.append_limit.saturating_mul(MAX_BATCHES);
-        if usize::try_from(waiting).is_ok_and(|waiting| waiting < most) {
+        let max = self.settings.append_limit.saturating_mul(MAX_BATCHES);
+        if usize::try_from(waiting).is_ok_and(|waiting| waiting < max) {
             return;
         }
         let backlog = log.from(self.commit_index.next(), usize::MAX);
@@ -62,9 +62,9 @@ mod tests {
     #[test]
     fn an_overloaded_log_takes_new_requests_but_no_repeats() {
         let mut leader = leader();
-        let most = leader.settings.append_limit * MAX_BATCHES;
-        let taken = (1..=2 * most as u64).filter(|attempt| is_appended(&mut leader, 1, *attempt));
-        assert_eq!(taken.count(), most - 1, "the leader's first entry waits too");
+        let max = leader.settings.append_limit * MAX_BATCHES;
+        let taken = (1..=2 * max as u64).filter(|attempt| is_appended(&mut leader, 1, *attempt));
+        assert_eq!(taken.count(), max - 1, "the leader's first entry waits too");
         assert!(is_appended(&mut leader, 2, 1));
         assert!(!is_appended(&mut leader, 2, 2));
     }

@@ -3,7 +3,9 @@
 use super::lock_table::Operation;
 use super::message::RaftMessage;
 use super::service::SessionRules;
-use super::{Raft, RaftClient, RaftDisk, RaftServer, agreement, refinement};
+use super::{
+    Raft, RaftClient, RaftClientTimer, RaftDisk, RaftServer, agreement, refinement, unfinished,
+};
 use locklab_contract::contract::specification::Specification;
 use locklab_contract::contract::{
     AgreementResult, Facts, Mode, Promise, Protocol, Role, Semantics, Servers, Side,
@@ -97,6 +99,14 @@ impl Protocol for Raft {
         agreement::look(servers, stepped, facts)
     }
 
+    fn unfinished_work(&self, all: Servers<'_, Self>, clients: &[&RaftClient]) -> Option<String> {
+        unfinished::work(self, all, clients)
+    }
+
+    fn is_call_timeout(&self, timer: &RaftClientTimer) -> bool {
+        matches!(timer, RaftClientTimer::GiveUp(_))
+    }
+
     fn semantics(&self) -> Semantics {
         let SessionRules { reentrant, sharing, grant_renews, .. } = *self.settings.service.rules();
         let usual = Semantics { lease_precedes_grant: !grant_renews, ..Semantics::default() };
@@ -134,7 +144,7 @@ impl Raft {
     /// acknowledged: it has committed an entry of its own term, and a majority of the voters is up
     /// and in no later term, so that no other server can have been elected after it. Another leader
     /// of an older term may still believe that it leads, but commits nothing.
-    fn leader<'a>(&self, servers: Servers<'a, Self>) -> Option<&'a RaftServer> {
+    pub(super) fn leader<'a>(&self, servers: Servers<'a, Self>) -> Option<&'a RaftServer> {
         let leaders = servers.live().map(|(_, server)| server).filter(|server| server.is_leader());
         let newest = leaders.max_by_key(|leader| leader.current_term())?;
         let term = newest.current_term();

@@ -12,7 +12,7 @@ use locklab_contract::id::{ClientId, ServerId};
 
 impl RaftServer {
     /// Returns the questions that wait for their answers.
-    pub fn reads(&self) -> &[Read] {
+    pub(crate) fn reads(&self) -> &[Read] {
         match &self.state {
             State::Leader(leader) => &leader.reads,
             _ => &[],

@@ -33,8 +33,8 @@ const INPUT: u64 = 2;
 
 const NOBODY: u64 = 0;
 
-/// An axiom of the proof.
-const CHANGE_RULE: &str = "a change that a leader appends still satisfies the rule for membership";
+/// The bit that marks a command which is not a configuration.
+const OTHER_COMMAND: u64 = 1 << 63;
 
 /// The rules for the log apply with any settings, but a product has its own rules for tokens.
 pub(super) fn specification(settings: &RaftSettings) -> Specification {
@@ -74,24 +74,7 @@ pub(super) fn broken_rule(step: &Step<'_, RaftServer>) -> Option<&'static str> {
     });
     let messages = [input.unwrap_or(Message::NONE)].into_iter().chain(sent).collect();
     let view = View { step, messages, table: TableChanges::of(step), answered };
-    step.broken_rule(&RULES, &view)
-        .or_else(|| (!appends_safe_changes(step)).then_some(CHANGE_RULE))
-        .or_else(|| table::broken_rule(step))
-}
-
-/// Checks [`CHANGE_RULE`]. The specification has these conditions for the step that proposes a change.
-fn appends_safe_changes(Step { before, after, .. }: &Step<'_, RaftServer>) -> bool {
-    let new = before.log().last().index.0 + 1..=after.log().last().index.0;
-    let mut changes = new.filter_map(|index| match &after.log().entry(Index(index))?.proposal {
-        Proposal::Configuration(voters) if after.is_leader() => Some(voters),
-        _ => None,
-    });
-    let Some(voters) = changes.next() else { return true };
-    changes.next().is_none()
-        && before.is_leader()
-        && voters.symmetric_difference(before.configuration()).count() <= 1
-        && before.configuration.0 <= before.commit_index
-        && before.log().term(before.commit_index) == Some(after.current_term())
+    step.broken_rule(&RULES, &view).or_else(|| table::broken_rule(step))
 }
 
 /// Returns true if a new server has the persistent state of this disk, and no other knowledge.
@@ -109,8 +92,19 @@ fn mask(servers: &Configuration) -> u64 {
     servers.iter().fold(0, |mask, server| mask | 1 << server.index())
 }
 
+/// Returns the number of a command. That of a configuration is its mask, and those of others are larger.
 fn identify(entry: &LogEntry) -> u64 {
-    StableHasher::hash_of(&entry.proposal)
+    match &entry.proposal {
+        Proposal::Configuration(voters) => mask(voters),
+        other => StableHasher::hash_of(other) | OTHER_COMMAND,
+    }
+}
+
+/// Returns the configuration that a leader has proposed, and not appended yet.
+fn proposal(server: &RaftServer) -> Option<&Configuration> {
+    let State::Leader(leader) = &server.state else { return None };
+    let mut proposals = leader.proposals.iter();
+    proposals.find_map(|it| if let Proposal::Configuration(it) = it { Some(it) } else { None })
 }
 
 struct View<'a> {
@@ -136,16 +130,6 @@ impl View<'_> {
         all.sort_unstable();
         all.dedup();
         all
-    }
-
-    /// The configuration that the step proposes.
-    fn proposal(&self) -> Option<&Configuration> {
-        let proposals = |server| match server {
-            &RaftServer { state: State::Leader(ref leader), .. } => &leader.proposals[..],
-            _ => &[],
-        };
-        let new = proposals(self.step.after).iter().skip(proposals(self.step.before).len());
-        new.rev().find_map(|it| if let Proposal::Configuration(it) = it { Some(it) } else { None })
     }
 
     fn of_server(&self, server: &RaftServer, function: &str, arguments: &[u64]) -> Value {
@@ -189,8 +173,8 @@ impl View<'_> {
                 let compacted = server.persistent.snapshot.as_ref().map(|it| &it.configuration);
                 mask(logged.or(compacted).unwrap_or(&server.all_servers)).into()
             }
-            ("proposes", [], _) => self.proposal().is_some().into(),
-            ("proposal", [], _) => self.proposal().map(mask).into(),
+            ("proposes", [], _) => proposal(server).is_some().into(),
+            ("proposal", [], _) => proposal(server).map(mask).into(),
             _ => unreachable!("`spec.smt2` does not declare `{function}`"),
         }
     }
@@ -224,7 +208,8 @@ impl Abstraction for View<'_> {
             ("result", &[state, command]) => {
                 self.table.results[command as usize][state as usize].into()
             }
-            ("log" | "entries", &[owner]) => owner.into(),
+            ("log" | "entries" | "voters-of", &[same]) => same.into(),
+            ("is-configuration", &[command]) => (command & OTHER_COMMAND == 0).into(),
             ("member", &[server, set]) => (set >> (server - 1) & 1 == 1).into(),
             ("is-majority", &[set]) => {
                 let voters = mask(before.configuration());

@@ -68,15 +68,15 @@ pub enum Belief {
 
 impl LockService {
     /// The reference: [`raft`](super).
-    pub const REFERENCE: Self = Self(&REFERENCE);
+    pub(crate) const REFERENCE: Self = Self(&REFERENCE);
 
     /// Returns the service with these rules.
-    pub const fn of(rules: &'static SessionRules) -> Self {
+    pub(crate) const fn of(rules: &'static SessionRules) -> Self {
         Self(rules)
     }
 
     /// Returns the rules of this service.
-    pub fn rules(self) -> &'static SessionRules {
+    pub(crate) fn rules(self) -> &'static SessionRules {
         self.0
     }
 }

@@ -1,11 +1,12 @@
 //! The settings of the lock service.
 
 use super::service::{Belief, LockService};
+use super::upgrade;
 use locklab_contract::contract::Span;
 use locklab_contract::margin::percent;
 use locklab_contract::text::{duration, optional_duration};
 use schemars::JsonSchema;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 /// The settings of the lock service.
@@ -42,11 +43,11 @@ pub struct RaftSettings {
     pub query_every: Duration,
     /// Minimum election timeout. A follower that receives nothing from the leader starts an
     /// election after a random time between this and twice this.
-    #[serde(serialize_with = "duration::serialize", deserialize_with = "text_or_fields")]
+    #[serde(serialize_with = "duration::serialize", deserialize_with = "upgrade::duration")]
     #[schemars(with = "String", extend("least" = "100ms", "most" = "60s", "read_by" = "servers"))]
     pub election_timeout: Duration,
     /// The interval at which a leader sends heartbeats; at most a fifth of `election_timeout`.
-    #[serde(serialize_with = "duration::serialize", deserialize_with = "text_or_fields")]
+    #[serde(serialize_with = "duration::serialize", deserialize_with = "upgrade::duration")]
     #[schemars(with = "String", extend("least" = "10ms", "most" = "10s"))]
     pub heartbeat: Duration,
     /// The minimum number of applied entries between snapshots, or one eighth of the lock table's
@@ -213,20 +214,6 @@ pub struct RaftSettings {
     pub try_lock_queues: bool,
 }
 
-/// Reads a duration as text, or as the `secs` and `nanos` that version 0.2.0 wrote.
-fn text_or_fields<'de, D: Deserializer<'de>>(from: D) -> Result<Duration, D::Error> {
-    #[derive(Deserialize)]
-    #[serde(untagged)]
-    enum Form {
-        Text(#[serde(with = "duration")] Duration),
-        Fields(Duration),
-    }
-    if !from.is_human_readable() {
-        return duration::deserialize(from);
-    }
-    Form::deserialize(from).map(|(Form::Text(time) | Form::Fields(time))| time)
-}
-
 impl Default for RaftSettings {
     fn default() -> Self {
         Self {
@@ -327,7 +314,7 @@ impl RaftSettings {
     }
 
     /// Returns the session lifetime after each renewal, on the leader's clock.
-    pub fn session_time(&self) -> Span {
+    pub(crate) fn session_time(&self) -> Span {
         self.session_time_of(self.lease)
     }
 
@@ -344,7 +331,7 @@ impl RaftSettings {
     }
 
     /// Returns the interval at which a client renews its session.
-    pub fn renew_every(&self) -> Duration {
+    pub(crate) fn renew_every(&self) -> Duration {
         if let Some(interval) = self.heartbeat_interval {
             return interval.min(self.lease / 2);
         }

@@ -56,7 +56,7 @@ pub struct Leader {
 
 impl Leader {
     /// Returns the number of broadcasts since its election.
-    pub fn round(&self) -> u64 {
+    pub(crate) fn round(&self) -> u64 {
         self.round
     }
 }
@@ -105,7 +105,7 @@ pub struct Read {
 
 /// The record of an answer.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct AnswerRecord {
+pub(crate) struct AnswerRecord {
     /// The client that asked.
     pub client: ClientId,
     /// The number of the question.
@@ -125,7 +125,7 @@ pub struct OutgoingSnapshot {
 
 /// A snapshot that has arrived in part.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct IncomingSnapshot {
+pub(crate) struct IncomingSnapshot {
     /// The last entry that it covers.
     pub last: Position,
     /// The rows that have arrived.

@@ -37,7 +37,7 @@ impl RaftSettings {
     /// able to time out on the old leader, campaign, and campaign again after a split vote. (etcd's
     /// minimum lease is one and a half election timeouts.) The validity that remains when a renewal
     /// is sent must also be that long.
-    pub fn outlives_elections(&self) -> bool {
+    pub(crate) fn outlives_elections(&self) -> bool {
         let left = self.validity().saturating_sub(self.renew_every());
         self.lease / 2 >= self.election_timeout * 4 && left >= self.election_timeout * 3
     }
@@ -45,13 +45,14 @@ impl RaftSettings {
     /// Returns the real time between the end of the validity and the lease expiry, if the holder's
     /// clock is slow and the leader's is fast by `rate` percent; `None` if the lease may expire
     /// first.
-    pub fn slack(&self, rate: u32) -> Option<Duration> {
+    #[cfg(test)]
+    pub(crate) fn slack(&self, rate: u32) -> Option<Duration> {
         self.margin().slack(rate)
     }
 
     /// Returns the largest clock drift, in percent, that the margin covers: 11 for the default
     /// `drift_percent` of 20.
-    pub fn rate_bound(&self) -> u32 {
+    pub(crate) fn rate_bound(&self) -> u32 {
         self.margin().rate_bound()
     }
 

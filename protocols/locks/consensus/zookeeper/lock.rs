@@ -41,7 +41,7 @@ use super::raft::models::{of_service, service_with_faults};
 use super::raft::service::{Belief, SessionRules};
 use super::raft::{Raft, RaftSettings};
 use locklab_contract::contract::{Clock, Sharing};
-use locklab_contract::family::{CompiledFamily, Draw, Family, ListedLock};
+use locklab_contract::family::{CompiledFamily, Draw, Family, InvalidSetting, ListedLock};
 use locklab_contract::model::{ModelConfig, ModelSize};
 use std::time::Duration;
 
@@ -182,11 +182,11 @@ impl Family for Locks {
         unused
     }
 
-    fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, String>> {
+    fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, InvalidSetting>> {
         Some(protocol.on(servers))
     }
 
-    fn settled(mut protocol: Raft) -> Result<Raft, (String, String)> {
+    fn settled(mut protocol: Raft) -> Result<Raft, InvalidSetting> {
         let settings = &mut protocol.settings;
         settings.lease = settings.lease.min(settings.max_session.unwrap_or(Duration::MAX));
         protocol.settled()

@@ -71,12 +71,13 @@ impl DatabaseClient {
     }
 
     /// Returns the locks that the application relies on.
-    pub fn held(&self) -> impl Iterator<Item = LockId> + '_ {
+    #[cfg(test)]
+    pub(crate) fn held(&self) -> impl Iterator<Item = LockId> + '_ {
         self.held.keys().copied()
     }
 
     /// Returns the connection, if one is open.
-    pub fn connection(&self) -> Option<ConnectionId> {
+    pub(crate) fn connection(&self) -> Option<ConnectionId> {
         match self.link {
             Link::Open(connection) => Some(connection),
             Link::Down | Link::Connecting => None,

@@ -62,10 +62,12 @@ pub use message::{
     ConnectionId, ConnectionRequest, DatabaseMessage, PairMessage, Statement, StatementResult,
     Timeline,
 };
-pub use state::{DatabaseServer, PairState, SessionTimer};
+pub use state::{DatabaseServer, SessionTimer};
 
 use locklab_contract::contract::Side;
-use locklab_contract::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
+use locklab_contract::family::{
+    CompiledFamily, Draw, DrawnValues, Family, InvalidSetting, ListedLock,
+};
 use locklab_contract::model::{ModelConfig, ModelSize};
 use locklab_contract::prelude::*;
 use locklab_contract::text::{duration, optional_duration};
@@ -425,8 +427,8 @@ impl Family for Locks {
         }
     }
 
-    fn settled(protocol: DatabaseLock) -> Result<DatabaseLock, (String, String)> {
-        let wrong = |key: &str, why: &str| Err((key.to_owned(), why.to_owned()));
+    fn settled(protocol: DatabaseLock) -> Result<DatabaseLock, InvalidSetting> {
+        let wrong = |key: &str, why: &str| Err(InvalidSetting::new(key, why));
         let innodb = protocol.engine == RowLockEngine::Innodb;
         if protocol.is_pooled() && innodb {
             return wrong("transaction_pooler", "applies only to PostgreSQL, not to InnoDB");

@@ -86,7 +86,7 @@ impl LockManager {
     }
 
     /// Returns the strongest mode in which a lock is held for a client.
-    pub fn mode(&self, lock: LockId, owner: Owner) -> Option<Mode> {
+    pub(crate) fn mode(&self, lock: LockId, owner: Owner) -> Option<Mode> {
         let granted = self.0.get(&lock)?.granted.iter();
         granted.filter(|one| one.owner == owner).map(|one| one.mode).max()
     }

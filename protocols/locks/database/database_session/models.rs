@@ -122,7 +122,7 @@ fn failover(lock: DatabaseLock) -> ModelConfig<DatabaseLock> {
 
 fn contention(lock: DatabaseLock, clients: usize) -> ModelConfig<DatabaseLock> {
     let mut config = ModelConfig::new(lock, clients, 1, Fencing::ReadsAndWrites);
-    config = config.with_alike_nodes(2).on_connections().with_second_tries();
+    config = config.with_symmetric_nodes(2).on_connections().with_second_tries();
     config.breaks.clear();
     config.goals = vec![Goal::Granted, Goal::Contention];
     config

@@ -24,7 +24,7 @@ const SEMI_SYNC_TIMEOUT: Duration = Duration::from_secs(10);
 type Fx = Effects<DatabaseServer>;
 
 impl DatabaseServer {
-    fn tell_other(&self, body: PairMessage, fx: &mut Fx) {
+    fn send_to_peer(&self, body: PairMessage, fx: &mut Fx) {
         let other = ServerId(3 - self.pair.me.0);
         fx.send(other, DatabaseMessage::Pair(self.pair.timeline, body));
     }
@@ -40,14 +40,14 @@ impl DatabaseServer {
             self.beat(fx);
         } else {
             self.listen(fx);
-            self.tell_other(PairMessage::Behind, fx);
+            self.send_to_peer(PairMessage::Behind, fx);
         }
     }
 
     /// Tells the standby that the primary is there, and how far it is.
     pub(super) fn beat(&self, fx: &mut Fx) {
         if self.is_primary() {
-            self.tell_other(PairMessage::Change(self.pair.position, None), fx);
+            self.send_to_peer(PairMessage::Change(self.pair.position, None), fx);
             fx.arm(SessionTimer::Heartbeat, Clock::Monotonic, HEARTBEAT);
         }
     }
@@ -63,7 +63,7 @@ impl DatabaseServer {
     pub(super) fn stream(&mut self, change: (LockId, Token), fx: &mut Fx) {
         if self.settings.is_pair() {
             self.pair.position += 1;
-            self.tell_other(PairMessage::Change(self.pair.position, Some(change)), fx);
+            self.send_to_peer(PairMessage::Change(self.pair.position, Some(change)), fx);
         }
     }
 
@@ -135,7 +135,7 @@ impl DatabaseServer {
     }
 
     /// Takes in what the other server says.
-    pub(super) fn hear_other(&mut self, theirs: Timeline, body: PairMessage, fx: &mut Fx) {
+    pub(super) fn on_peer_message(&mut self, theirs: Timeline, body: PairMessage, fx: &mut Fx) {
         if theirs.number > self.pair.timeline.number {
             self.give_way(theirs.number, fx);
         }
@@ -144,7 +144,7 @@ impl DatabaseServer {
             PairMessage::Behind if self.is_primary() => {
                 self.pair.alone &= self.settings.is_semi_synchronous();
                 let copy = PairMessage::Copy(self.pair.position, self.tokens.clone());
-                self.tell_other(copy, fx);
+                self.send_to_peer(copy, fx);
             }
             PairMessage::Received(position)
                 if self.is_primary() && theirs == self.pair.timeline =>
@@ -173,7 +173,7 @@ impl DatabaseServer {
     ) {
         let PairState { timeline, position: mine, .. } = self.pair;
         match change {
-            _ if theirs != timeline => return self.tell_other(PairMessage::Behind, fx),
+            _ if theirs != timeline => return self.send_to_peer(PairMessage::Behind, fx),
             Some((lock, token)) if position == mine + 1 => {
                 self.pair.position = position;
                 let token = self.tokens.at_least(lock, token);
@@ -181,10 +181,10 @@ impl DatabaseServer {
                 fx.write(TableChange::Token(lock, token));
                 fx.sync();
             }
-            _ if position > mine => return self.tell_other(PairMessage::Behind, fx),
+            _ if position > mine => return self.send_to_peer(PairMessage::Behind, fx),
             _ => {}
         }
-        self.tell_other(PairMessage::Received(self.pair.position), fx);
+        self.send_to_peer(PairMessage::Received(self.pair.position), fx);
     }
 
     /// Installs a copy of the primary's counters. A standby's counters never decrease, because the
@@ -202,6 +202,6 @@ impl DatabaseServer {
         fx.write(TableChange::Copy(tokens));
         fx.write(TableChange::Role(theirs.number, DatabaseRole::Standby));
         fx.sync();
-        self.tell_other(PairMessage::Received(position), fx);
+        self.send_to_peer(PairMessage::Received(position), fx);
     }
 }

@@ -154,7 +154,7 @@ impl DatabaseLock {
                 Fencing::ReadsAndWrites => Fencing::Writes,
                 _ => Fencing::ReadsAndWrites,
             };
-            let fenced = |least| [data, Assumption::FencingAtLeast(least)];
+            let fenced = |min| [data, Assumption::FencingAtLeast(min)];
             promises.extend([
                 with(Guarantee::TokenOrder, &[]),
                 with(Guarantee::FencedWrites, &fenced(Fencing::Writes)),

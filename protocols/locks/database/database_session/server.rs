@@ -239,7 +239,7 @@ impl Node for DatabaseServer {
                     self.disconnect(id.number, fx);
                 }
                 DatabaseMessage::Terminate(id) if id.life == self.life => self.terminate(id, fx),
-                DatabaseMessage::Pair(theirs, body) => self.hear_other(theirs, body, fx),
+                DatabaseMessage::Pair(theirs, body) => self.on_peer_message(theirs, body, fx),
                 _ => {}
             },
             Input::Fired(SessionTimer::LockTimeout(number)) => {

@@ -99,7 +99,8 @@ impl DatabaseServer {
     }
 
     /// Returns the clients that are connected, in the order in which they came.
-    pub fn clients(&self) -> impl Iterator<Item = Owner> + '_ {
+    #[cfg(test)]
+    pub(crate) fn clients(&self) -> impl Iterator<Item = Owner> + '_ {
         self.connections.values().map(|connection| connection.request.owner)
     }
 
@@ -111,14 +112,14 @@ impl DatabaseServer {
     }
 
     /// Returns true if it grants locks.
-    pub fn is_primary(&self) -> bool {
+    pub(crate) fn is_primary(&self) -> bool {
         self.pair.role == DatabaseRole::Primary
     }
 }
 
 /// The state of one server of a pair.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct PairState {
+pub(crate) struct PairState {
     pub(super) me: ServerId,
     pub(super) role: DatabaseRole,
     /// The timeline that it writes, or follows.

@@ -116,7 +116,8 @@ impl RecordClient {
     }
 
     /// Returns what it wants or holds.
-    pub fn locks(&self) -> &BTreeMap<LockId, RecordStage> {
+    #[cfg(test)]
+    pub(crate) fn locks(&self) -> &BTreeMap<LockId, RecordStage> {
         &self.locks
     }
 
@@ -273,11 +274,11 @@ impl RecordClient {
             self.write_answered(lock, record.version, is_mine);
         }
         match stage {
-            RecordStage::Watches { seen, stale } => self.see(lock, record, (seen, stale), fx),
+            RecordStage::Watches { seen, stale } => self.see(lock, record, seen, stale, fx),
             RecordStage::Takes(over) if is_done => self.grant(lock, over, record, fx),
             RecordStage::Takes(_) => {
                 self.locks.insert(lock, RecordStage::Watches { seen: None, stale: false });
-                self.see(lock, record, (None, false), fx);
+                self.see(lock, record, None, false, fx);
             }
             RecordStage::Holds { version, rests_on, .. } if is_done => {
                 fx.disarm(RecordTimer::Over(lock, rests_on));
@@ -288,10 +289,10 @@ impl RecordClient {
             }
             RecordStage::Holds { rests_on, .. } => {
                 let is_free = is_mine || record.holder.is_none();
-                self.fail_to_renew(lock, record.version, (rests_on, is_free), fx);
+                self.fail_to_renew(lock, record.version, rests_on, is_free, fx);
             }
             RecordStage::Returns(_, repeated) => {
-                self.release_answered(lock, record, (is_done, repeated), fx);
+                self.release_answered(lock, record, is_done, repeated, fx);
             }
         }
     }
@@ -302,7 +303,8 @@ impl RecordClient {
         &mut self,
         lock: LockId,
         record: LeaseRecord,
-        (seen, stale): (Option<u64>, bool),
+        seen: Option<u64>,
+        stale: bool,
         fx: &mut Effects<Self>,
     ) {
         let version = record.version;
@@ -335,7 +337,8 @@ impl RecordClient {
         &mut self,
         lock: LockId,
         version: u64,
-        (rests_on, is_free): (u64, bool),
+        rests_on: u64,
+        is_free: bool,
         fx: &mut Effects<Self>,
     ) {
         match self.settings.recipe {

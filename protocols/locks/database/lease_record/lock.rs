@@ -51,7 +51,9 @@ pub use message::{ConditionalWrite, RecordMessage, WriteCondition};
 pub use server::{LeaseRecord, LeaseRecords, ReadLagTimer, RecordHolder, RecordServer};
 
 use locklab_contract::contract::{Pace, Side};
-use locklab_contract::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
+use locklab_contract::family::{
+    CompiledFamily, Draw, DrawnValues, Family, InvalidSetting, ListedLock,
+};
 use locklab_contract::model::{ModelConfig, ModelSize};
 use locklab_contract::prelude::*;
 use locklab_contract::text::{duration, optional_duration};
@@ -148,7 +150,7 @@ pub enum LeaseRecipe {
 
 impl RecordLock {
     /// Returns the lock by these rules, with the usual settings.
-    pub fn with(recipe: LeaseRecipe) -> Self {
+    pub(crate) fn with(recipe: LeaseRecipe) -> Self {
         Self {
             recipe,
             lease: Duration::from_secs(10),
@@ -385,8 +387,8 @@ impl Family for Locks {
     }
 
     /// Rejects the times that client-go rejects (`NewLeaderElector`).
-    fn settled(lock: RecordLock) -> Result<RecordLock, (String, String)> {
-        let refused = |key: &str, why: &str| Err((key.to_owned(), why.to_owned()));
+    fn settled(lock: RecordLock) -> Result<RecordLock, InvalidSetting> {
+        let refused = |key: &str, why: &str| Err(InvalidSetting::new(key, why));
         match (lock.renew_deadline, lock.retry_period) {
             (Some(deadline), _) if deadline >= lock.lease => {
                 refused("renew_deadline", "must be shorter than the lease")
@@ -492,7 +494,7 @@ impl Protocol for RecordLock {
         if self.semantics().fenced && self.recipe == LeaseRecipe::DynamoDb {
             // The counter of a record that was deleted begins anew.
             let kept = Assumption::NoLockDeleted;
-            let fenced = |least| [disks, kept, data, Assumption::FencingAtLeast(least)];
+            let fenced = |min| [disks, kept, data, Assumption::FencingAtLeast(min)];
             promises.extend([
                 Promise::of(Guarantee::TokenOrder, [disks, kept]),
                 Promise::of(Guarantee::FencedWrites, fenced(Fencing::Writes)),

@@ -31,7 +31,7 @@ pub(super) fn all(size: ModelSize) -> Vec<ModelConfig<RecordLock>> {
         if !lock.reports_loss {
             config.goals.retain(|goal| *goal != Goal::LossTold);
         }
-        bounded(config.with_alike_nodes(2).on_connections().with_second_tries())
+        bounded(config.with_symmetric_nodes(2).on_connections().with_second_tries())
     };
     let [kubernetes, dynamodb] =
         [LeaseRecipe::KubernetesLease, LeaseRecipe::DynamoDb].map(RecordLock::with);

@@ -87,12 +87,12 @@ impl RecordServer {
     }
 
     /// Returns the record of a lock; that of one which nobody ever held is empty.
-    pub fn record(&self, lock: LockId) -> LeaseRecord {
+    pub(crate) fn record(&self, lock: LockId) -> LeaseRecord {
         self.records.0.get(&lock).copied().unwrap_or_default()
     }
 
     /// Returns the records that were ever written, in the order of their locks.
-    pub fn records(&self) -> impl Iterator<Item = (LockId, &LeaseRecord)> {
+    pub(crate) fn records(&self) -> impl Iterator<Item = (LockId, &LeaseRecord)> {
         self.records.0.iter().map(|(lock, record)| (*lock, record))
     }
 

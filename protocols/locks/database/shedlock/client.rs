@@ -70,7 +70,7 @@ impl JobClient {
     }
 
     /// Returns the jobs that it runs, or is about to run or done with.
-    pub fn jobs(&self) -> impl Iterator<Item = (LockId, JobStage)> + '_ {
+    pub(crate) fn jobs(&self) -> impl Iterator<Item = (LockId, JobStage)> + '_ {
         self.jobs.iter().map(|(lock, (_, stage))| (*lock, *stage))
     }
 
@@ -143,7 +143,7 @@ impl JobClient {
             JobStage::Runs => JobStatement::Extend(times),
             JobStage::Unlocks => JobStatement::Unlock(times),
         };
-        self.advance(lock, fx, |connection, fx| connection.submit((lock, run), statement, now, fx));
+        self.advance(lock, fx, |connection, fx| connection.submit(lock, run, statement, now, fx));
     }
 
     /// Passes an input to a job's connection, and acts on the result.

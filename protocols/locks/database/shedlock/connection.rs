@@ -109,7 +109,8 @@ impl Connection {
     /// Sends a statement, or the one that has waited for the pool, with the current time.
     pub(super) fn submit(
         &mut self,
-        (lock, run): (LockId, JobRun),
+        lock: LockId,
+        run: JobRun,
         statement: JobStatement,
         now: Option<Reading>,
         fx: &mut Fx,

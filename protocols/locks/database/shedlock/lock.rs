@@ -104,10 +104,10 @@ impl ShedLock {
     }
 
     /// Returns the assumption that the clocks that count are set by no more than this.
-    fn clocks_jump_at_most(&self, most: Duration) -> Assumption {
+    fn clocks_jump_at_most(&self, max: Duration) -> Assumption {
         match self.database_time {
-            true => Assumption::ClocksJumpAtMost(most),
-            false => Assumption::ClientClocksJumpAtMost(most),
+            true => Assumption::ClocksJumpAtMost(max),
+            false => Assumption::ClientClocksJumpAtMost(max),
         }
     }
 

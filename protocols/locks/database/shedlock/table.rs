@@ -71,12 +71,13 @@ impl JobTableServer {
     }
 
     /// Returns the row of a job, if it was ever run.
-    pub fn row(&self, lock: LockId) -> Option<JobRow> {
+    pub(crate) fn row(&self, lock: LockId) -> Option<JobRow> {
         self.table.0.get(&lock).copied()
     }
 
     /// Returns the rows, in the order of their jobs.
-    pub fn rows(&self) -> impl Iterator<Item = (LockId, JobRow)> + '_ {
+    #[cfg(test)]
+    pub(crate) fn rows(&self) -> impl Iterator<Item = (LockId, JobRow)> + '_ {
         self.table.0.iter().map(|(lock, row)| (*lock, *row))
     }
 

@@ -25,7 +25,7 @@ pub struct KubeletTimer(LockId, u64);
 
 /// The state of a pod on its node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum PodPhase {
+pub(crate) enum PodPhase {
     /// The node has room for it.
     Ready,
     /// It runs a job.

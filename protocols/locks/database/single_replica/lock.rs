@@ -35,7 +35,7 @@ mod client;
 mod conformance;
 mod server;
 
-pub use client::{Kubelet, KubeletTimer, PodPhase};
+pub use client::{Kubelet, KubeletTimer};
 pub use server::{ControlPlane, ControlTimer, PodReplica, Replicas};
 
 use locklab_contract::contract::Pace;
@@ -92,7 +92,7 @@ pub enum ReplicaKind {
 
 impl SingleReplica {
     /// Returns a workload of this kind, with the usual settings.
-    pub fn of(kind: ReplicaKind) -> Self {
+    pub(crate) fn of(kind: ReplicaKind) -> Self {
         Self { kind, lease: Duration::from_secs(10), rollout_every: None, node_grace_period: None }
     }
 }

@@ -62,7 +62,7 @@ impl ControlPlane {
     }
 
     /// Returns the pod that is to run.
-    pub fn current(&self, lock: LockId) -> Option<Pod> {
+    pub(crate) fn current(&self, lock: LockId) -> Option<Pod> {
         self.replicas.0.get(&lock)?.current
     }
 

@@ -57,8 +57,8 @@ impl Backoff {
     /// Returns the wait after a denial, given the number of earlier ones. `first` is the range of
     /// the first wait.
     pub(crate) fn wait(self, first: Span, refusals: u32) -> Wait {
-        let (base, most) = (first.shortest, most(first));
-        let doubled = base.saturating_mul(1 << refusals.min(16)).min(most);
+        let (base, max) = (first.shortest, max(first));
+        let doubled = base.saturating_mul(1 << refusals.min(16)).min(max);
         Wait::For(match self {
             Self::DoubledTwice => doubled_twice(first, refusals),
             Self::Fixed => base.into(),
@@ -72,7 +72,7 @@ impl Backoff {
     pub(crate) fn range(self, first: Span) -> Span {
         match self.wait(first, u32::MAX) {
             Wait::For(span) => span,
-            Wait::Draw(_) => (first.shortest..=most(first)).into(),
+            Wait::Draw(_) => (first.shortest..=max(first)).into(),
         }
     }
 }
@@ -86,12 +86,12 @@ pub(crate) fn doubled_twice(first: Span, refusals: u32) -> Span {
 /// Returns the wait for a [draw](Wait::Draw), given the last wait.
 pub(crate) fn decorrelated(first: Span, last: Duration, draw: u32) -> Duration {
     let base = first.shortest;
-    let longest = (last.max(base) * 3).min(most(first));
+    let longest = (last.max(base) * 3).min(max(first));
     base + longest.saturating_sub(base) * draw.min(DRAWS) / DRAWS
 }
 
 /// No wait is longer.
-fn most(first: Span) -> Duration {
+fn max(first: Span) -> Duration {
     first.longest * 4
 }
 

@@ -70,7 +70,7 @@ pub enum KeysChange {
 
 impl KeysChange {
     /// Returns the lock whose key changes.
-    pub fn lock(&self) -> LockId {
+    pub(crate) fn lock(&self) -> LockId {
         match self {
             Self::Set(lock, _) | Self::Delete(lock) | Self::Block(lock, _) => *lock,
         }
@@ -137,12 +137,12 @@ impl Keys {
     }
 
     /// Returns the block on a lock, if there is one.
-    pub fn block(&self, lock: LockId) -> Option<&LockDelay> {
+    pub(crate) fn block(&self, lock: LockId) -> Option<&LockDelay> {
         self.blocks.get(&lock)
     }
 
     /// Iterates over the blocks, in the order of their locks.
-    pub fn blocks(&self) -> impl Iterator<Item = (LockId, &LockDelay)> {
+    pub(crate) fn blocks(&self) -> impl Iterator<Item = (LockId, &LockDelay)> {
         self.blocks.iter().map(|(lock, block)| (*lock, block))
     }
 
@@ -166,7 +166,7 @@ impl Keys {
     }
 
     /// Returns the length of the lease that this request would begin now, if it would begin one.
-    pub fn lease(&self, request: &RedisRequest) -> Option<Duration> {
+    pub(crate) fn lease(&self, request: &RedisRequest) -> Option<Duration> {
         let key = self.get(request.lock);
         match request.command {
             RedisCommand::SetNxPx { lease, .. } if self.is_free(request.lock) => Some(lease),
@@ -181,7 +181,7 @@ impl Keys {
     }
 
     /// Decides on a request, given the end of the lease that it would begin.
-    pub fn decide(&self, request: &RedisRequest, end: Option<KeyExpiry>) -> CommandOutcome {
+    pub(crate) fn decide(&self, request: &RedisRequest, end: Option<KeyExpiry>) -> CommandOutcome {
         let key = self.get(request.lock);
         let mine = key.filter(|key| key.value == request.value);
         match request.command {

@@ -85,7 +85,7 @@ impl Redis {
     }
 
     /// Returns the keys of this server, as they are in memory.
-    pub fn keys(&self) -> &Keys {
+    pub(crate) fn keys(&self) -> &Keys {
         self.store.keys()
     }
 

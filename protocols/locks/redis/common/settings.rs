@@ -2,7 +2,7 @@
 
 use super::backoff::{Backoff, Wait};
 use locklab_contract::contract::{Clock, Side, Span};
-use locklab_contract::family::{Draw, DrawnValues};
+use locklab_contract::family::{Draw, DrawnValues, InvalidSetting};
 use locklab_contract::margin::{Margin, check_validity, percent};
 use locklab_contract::model::TICK;
 use locklab_contract::text::{duration, optional_duration};
@@ -227,7 +227,7 @@ impl RedisSettings {
     }
 
     /// Returns the time between two renewals.
-    pub fn renew_every(&self) -> Duration {
+    pub(crate) fn renew_every(&self) -> Duration {
         self.renew_percent.map_or(self.lease / 3, |share| percent(self.lease, share, 100))
     }
 
@@ -278,12 +278,12 @@ impl RedisSettings {
     }
 
     /// Refuses a lease that leaves a client no validity to rely on.
-    pub(crate) fn check(&self) -> Result<(), (String, String)> {
+    pub(crate) fn check(&self) -> Result<(), InvalidSetting> {
         check_validity(self.lease, self.validity())
     }
 
     /// Rejects renewal settings for a client that does not renew.
-    pub(crate) fn check_renewal(&self, renews: bool) -> Result<(), (String, String)> {
+    pub(crate) fn check_renewal(&self, renews: bool) -> Result<(), InvalidSetting> {
         let key = match self {
             _ if renews => return Ok(()),
             Self { retries_renewal: false, .. } => "retries_renewal",
@@ -291,7 +291,7 @@ impl RedisSettings {
             Self { renewal_timeout: Some(_), .. } => "renewal_timeout",
             _ => return Ok(()),
         };
-        Err((key.to_owned(), "has no effect unless `renews` is true".to_owned()))
+        Err(InvalidSetting::new(key, "has no effect unless `renews` is true"))
     }
 
     /// Returns the real time between the end of the validity and the lease expiry, if the holder's
@@ -303,7 +303,7 @@ impl RedisSettings {
 
     /// Returns the largest clock drift, in percent, that the margin covers: 11 for the default
     /// `drift_percent` of 20, 10 for 19, and 0 for Redlock's documented 1.
-    pub fn rate_bound(&self) -> u32 {
+    pub(crate) fn rate_bound(&self) -> u32 {
         self.margin().rate_bound()
     }
 

@@ -1,9 +1,8 @@
 //! The client: that of `ttl-watchdog`, with a mode in each request.
 
 use super::ReadWriteMessage;
-use crate::common::eviction;
 use crate::common::message::RedisMessage;
-use crate::common::{RedisClientTimer, RedisSettings};
+use crate::common::{RedisClientTimer, RedisSettings, eviction};
 use crate::ttl::TtlClient;
 use crate::ttl::watchdog::WatchdogClient;
 use locklab_contract::prelude::*;
@@ -23,7 +22,8 @@ impl ReadWriteClient {
     }
 
     /// Returns the client of the lease, which knows no modes.
-    pub fn watchdog(&self) -> &WatchdogClient {
+    #[cfg(test)]
+    pub(crate) fn watchdog(&self) -> &WatchdogClient {
         &self.watchdog
     }
 

@@ -34,7 +34,7 @@ use crate::common::message::{RedisReply, RedisRequest};
 use crate::common::{RedisSettings, SyncPolicy};
 use crate::ttl::watchdog;
 use locklab_contract::contract::Side;
-use locklab_contract::family::{CompiledFamily, Draw, Family, ListedLock};
+use locklab_contract::family::{CompiledFamily, Draw, Family, InvalidSetting, ListedLock};
 use locklab_contract::model::{ModelConfig, ModelSize};
 use locklab_contract::prelude::*;
 use schemars::JsonSchema;
@@ -112,7 +112,7 @@ impl Family for Locks {
         [&server[..], &["refused_timeout", "error_backoff", "reentrant"]].concat()
     }
 
-    fn settled(protocol: ReadWrite) -> Result<ReadWrite, (String, String)> {
+    fn settled(protocol: ReadWrite) -> Result<ReadWrite, InvalidSetting> {
         protocol.settings.check()?;
         Ok(protocol)
     }
@@ -181,8 +181,8 @@ impl Protocol for ReadWrite {
             if promise.guarantee == Guarantee::LeaseKept {
                 // All readers renew at once, and each waits until the server has synced for those before it.
                 for assumption in &mut promise.assumes {
-                    if let Assumption::SyncAtMost(most) = assumption {
-                        *most /= READERS;
+                    if let Assumption::SyncAtMost(max) = assumption {
+                        *max /= READERS;
                     }
                 }
             }

@@ -48,12 +48,12 @@ impl SharedLocks {
     }
 
     /// Returns a lock, if somebody has it.
-    pub fn get(&self, lock: LockId) -> Option<&SharedLock> {
+    pub(crate) fn get(&self, lock: LockId) -> Option<&SharedLock> {
         self.locks.get(&lock)
     }
 
     /// Iterates over the locks that somebody has, in their order.
-    pub fn iter(&self) -> impl Iterator<Item = (LockId, &SharedLock)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (LockId, &SharedLock)> {
         self.locks.iter().map(|(lock, shared)| (*lock, shared))
     }
 }
@@ -119,7 +119,7 @@ impl ReadWriteServer {
     }
 
     /// Returns the locks that somebody has, as they are in memory.
-    pub fn locks(&self) -> &SharedLocks {
+    pub(crate) fn locks(&self) -> &SharedLocks {
         &self.locks
     }
 
@@ -157,17 +157,17 @@ impl ReadWriteServer {
         let end = |lease| now.map_or(KeyExpiry::After(lease), |now| KeyExpiry::At(now + lease));
         let answer = match command {
             RedisCommand::SetNxPx { lease, .. } => {
-                self.take(lock, value, mode, (lease, end(lease)), fx)
+                self.take(lock, value, mode, lease, end(lease), fx)
             }
             RedisCommand::PexpireIfMine { lease, renewal } => {
-                let mine = self.renew(lock, value, (lease, end(lease)), fx);
+                let mine = self.renew(lock, value, lease, end(lease), fx);
                 RedisAnswer::Prolonged { renewal, mine }
             }
             RedisCommand::DelIfMine
                 if self.hold(lock, value.owner).is_some_and(|it| it.is_leaked) =>
             {
                 // Another hold remains, and the lease restarts.
-                RedisAnswer::Deleted(self.renew(lock, value, (self.lease, end(self.lease)), fx))
+                RedisAnswer::Deleted(self.renew(lock, value, self.lease, end(self.lease), fx))
             }
             RedisCommand::DelIfMine => RedisAnswer::Deleted(self.free(lock, value, fx)),
             RedisCommand::Del if request.is_eviction() => return self.evict(lock, fx),
@@ -184,14 +184,15 @@ impl ReadWriteServer {
         lock: LockId,
         value: RedisValue,
         mode: Mode,
-        (lease, end): (Duration, KeyExpiry),
+        lease: Duration,
+        end: KeyExpiry,
         fx: &mut Effects<Self>,
     ) -> RedisAnswer {
         let RedisValue { owner, serial } = value;
         match self.hold(lock, owner) {
             Some(hold) if hold.serial == serial => return RedisAnswer::Taken { token: None },
             Some(_) if self.counts_holds => {
-                return self.reenter(lock, value, mode, (lease, end), fx);
+                return self.reenter(lock, value, mode, lease, end, fx);
             }
             // A late copy of a request that its owner gave up.
             Some(hold) if hold.serial > serial => return RedisAnswer::Held,
@@ -218,7 +219,8 @@ impl ReadWriteServer {
         lock: LockId,
         RedisValue { owner, serial }: RedisValue,
         mode: Mode,
-        (lease, end): (Duration, KeyExpiry),
+        lease: Duration,
+        end: KeyExpiry,
         fx: &mut Effects<Self>,
     ) -> RedisAnswer {
         let mut shared = self.shared(lock);
@@ -246,7 +248,8 @@ impl ReadWriteServer {
         &mut self,
         lock: LockId,
         value: RedisValue,
-        (lease, end): (Duration, KeyExpiry),
+        lease: Duration,
+        end: KeyExpiry,
         fx: &mut Effects<Self>,
     ) -> bool {
         if !self.is_mine(lock, value) {

@@ -55,12 +55,12 @@ impl Votes {
     }
 
     /// Returns true if a server is in the set.
-    pub fn contains(self, server: ServerId) -> bool {
+    pub(crate) fn contains(self, server: ServerId) -> bool {
         self.0 & (1 << server.index()) != 0
     }
 
     /// Returns the number of servers in the set.
-    pub fn count(self) -> usize {
+    pub(crate) fn count(self) -> usize {
         self.0.count_ones() as usize
     }
 }
@@ -176,7 +176,8 @@ impl RedlockClient {
     }
 
     /// Returns its state for each lock that it wants or holds.
-    pub fn ballots(&self) -> &BTreeMap<LockId, Ballot> {
+    #[cfg(test)]
+    pub(crate) fn ballots(&self) -> &BTreeMap<LockId, Ballot> {
         &self.ballots
     }
 
@@ -186,7 +187,7 @@ impl RedlockClient {
             Input::Command(Command::Acquire { locks }) => self.acquire(locks.only(), fx),
             Input::Command(Command::Release { lock }) => self.release(lock, fx),
             Input::Message { from: NodeId::Server(server), body: RedisMessage::Reply(reply) } => {
-                self.hear(server, &reply, fx)
+                self.on_reply(server, &reply, fx)
             }
             Input::Fired(timer) => self.fire(timer, fx),
             Input::Clock(Clock::Monotonic, now) => self.looked(now, fx),
@@ -292,7 +293,7 @@ impl RedlockClient {
         fx.arm(answers, Clock::Monotonic, self.settings.request_timeout);
     }
 
-    fn hear(&mut self, server: ServerId, reply: &RedisReply, fx: &mut Fx) {
+    fn on_reply(&mut self, server: ServerId, reply: &RedisReply, fx: &mut Fx) {
         let lock = reply.lock;
         let me = self.me;
         let ballot = self.ballots.get_mut(&lock).filter(|ballot| {

@@ -33,12 +33,11 @@
 //! - Votes may split so that no client wins, and votes that a client cannot delete block the lock
 //!   until they expire. With persistent message loss and long leases, no client obtains a majority.
 
-use crate::common::Redis;
-use crate::common::RedisSettings;
 use crate::common::keys::Keys;
 use crate::common::message::{RedisMessage, RedisReply, RedisRequest, RedisValue};
+use crate::common::{Redis, RedisSettings};
 use locklab_contract::contract::Side;
-use locklab_contract::family::{CompiledFamily, Draw, Family, ListedLock};
+use locklab_contract::family::{CompiledFamily, Draw, Family, InvalidSetting, ListedLock};
 use locklab_contract::model::{BorderVisitor, ModelConfig, ModelSize};
 use locklab_contract::prelude::*;
 use locklab_contract::text::{duration, optional_duration};
@@ -150,7 +149,7 @@ impl Default for Redlock {
 
 impl Redlock {
     /// Returns the number of servers that are a majority.
-    pub fn quorum(&self) -> usize {
+    pub(crate) fn quorum(&self) -> usize {
         self.servers / 2 + 1
     }
 
@@ -178,7 +177,7 @@ impl Redlock {
     }
 
     /// Rejects a lease that is too short for `extension_threshold`, as node-redlock does.
-    fn check_threshold(&self) -> Result<(), (String, String)> {
+    fn check_threshold(&self) -> Result<(), InvalidSetting> {
         let Some(threshold) = self.extension_threshold.filter(|_| self.renews) else {
             return Ok(());
         };
@@ -190,7 +189,7 @@ impl Redlock {
             "is {lease:?}, but must exceed `extension_threshold` ({threshold:?}) by at least 100ms, \
              and by more than the drift margin"
         );
-        Err(("lease".to_owned(), why))
+        Err(InvalidSetting::new("lease", why))
     }
 
     /// Returns the number of servers that are not needed for a majority.
@@ -202,7 +201,7 @@ impl Redlock {
     /// blocks the lock for a lease, so this must happen less than once in the ballots that a client
     /// holds in that time. And if more than one message in ten is lost, two servers of two seldom
     /// hear of the same ballot.
-    fn most_loss(&self) -> u32 {
+    fn max_loss(&self) -> u32 {
         let wait = self.settings.waits().shortest;
         // No wait follows the last attempt of an acquire, and the application may retry at once.
         let between = wait - wait.checked_div(self.acquire_attempts).unwrap_or_default();
@@ -239,8 +238,8 @@ impl Family for Locks {
         &["redis"]
     }
 
-    fn on_servers(protocol: &Redlock, servers: usize) -> Option<Result<Redlock, String>> {
-        let wrong = "must be between 1 and 64".to_owned();
+    fn on_servers(protocol: &Redlock, servers: usize) -> Option<Result<Redlock, InvalidSetting>> {
+        let wrong = InvalidSetting::servers("must be between 1 and 64");
         let right = (1..=64).contains(&servers);
         Some(if right { Ok(Redlock { servers, ..*protocol }) } else { Err(wrong) })
     }
@@ -250,10 +249,10 @@ impl Family for Locks {
         [&renewal[..], &["token", "never_expires", "counts_holds", "error_backoff"]].concat()
     }
 
-    fn settled(protocol: Redlock) -> Result<Redlock, (String, String)> {
+    fn settled(protocol: Redlock) -> Result<Redlock, InvalidSetting> {
         if protocol.extension_attempts > 0 && !protocol.renews {
             let why = "has no effect unless `renews` is true";
-            return Err(("extension_attempts".to_owned(), why.to_owned()));
+            return Err(InvalidSetting::new("extension_attempts", why));
         }
         protocol.check_threshold()?;
         protocol.settings.check_renewal(protocol.renews)?;
@@ -348,7 +347,7 @@ impl Protocol for Redlock {
                 Assumption::ServersGoneAtMost(spare),
                 Assumption::DelayAtMost(settings.request_timeout / 4),
                 Assumption::SyncAtMost(settings.request_timeout / 4),
-                Assumption::UsualLossAtMostPercent(self.most_loss()),
+                Assumption::UsualLossAtMostPercent(self.max_loss()),
             ]);
         }
         let mut linearizable = Promise::of(

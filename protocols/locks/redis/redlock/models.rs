@@ -12,12 +12,12 @@ use locklab_contract::system::SystemTimer;
 use std::sync::Arc;
 
 /// Returns the configurations of `redlock` that are checked in this size.
-pub fn redlock_configs(size: ModelSize) -> Vec<ModelConfig<Redlock>> {
+pub(crate) fn redlock_configs(size: ModelSize) -> Vec<ModelConfig<Redlock>> {
     if !size.has_several_servers() {
         return Vec::new();
     }
     let (servers, clients) = (size.several_servers(), size.clients());
-    let connected = |crashes, expiries| redlock_connected((servers, clients), crashes, expiries);
+    let connected = |crashes, expiries| redlock_connected(servers, clients, crashes, expiries);
     let mut configs = vec![
         redlock(servers, clients, 0),
         redlock(servers, clients, 1),
@@ -61,7 +61,8 @@ fn with_restart_delay(lock: Redlock, clients: usize) -> ModelConfig<Redlock> {
 /// is known, and what is asked is how many owners it has by the servers' account. If nothing of this
 /// happens, clients ask again instead, and holders are asked too.
 pub fn redlock_connected(
-    (servers, clients): (usize, usize),
+    servers: usize,
+    clients: usize,
     crashes: u8,
     expiries: u8,
 ) -> ModelConfig<Redlock> {
@@ -88,7 +89,7 @@ pub fn redlock(servers: usize, clients: usize, crashes: u8) -> ModelConfig<Redlo
     };
     let protocol = Redlock { settings, servers, ..Redlock::default() };
     let config = ModelConfig::new(protocol, clients, 1, Fencing::None);
-    let mut config = config.with_alike_nodes(1);
+    let mut config = config.with_symmetric_nodes(1);
     config.bounds =
         Bounds { crashes, crashing: CrashingNodes::Servers, expiries: 0, ..config.bounds };
     config.watch.retain(|guarantee| !ABOUT_TOKENS.contains(guarantee));

@@ -2,9 +2,8 @@
 //! lease.
 
 use super::SemaphoreMessage;
-use crate::common::eviction;
 use crate::common::message::{RedisCommand, RedisMessage, RedisRequest};
-use crate::common::{Claim, Fx, RedisClientTimer, RedisSettings};
+use crate::common::{Fx, RedisClientTimer, RedisSettings, eviction};
 use crate::ttl::plain::PlainClient;
 use locklab_contract::contract::Effect;
 use locklab_contract::prelude::*;
@@ -24,7 +23,8 @@ impl SemaphoreClient {
     }
 
     /// Iterates over its claims, in the order of their locks.
-    pub fn claims(&self) -> impl Iterator<Item = (LockId, &Claim)> {
+    #[cfg(test)]
+    pub(crate) fn claims(&self) -> impl Iterator<Item = (LockId, &crate::common::Claim)> {
         self.plain.claims()
     }
 

@@ -30,7 +30,7 @@ pub use server::{Members, SemaphoreServer};
 use crate::common::RedisSettings;
 use crate::common::message::{RedisReply, RedisRequest};
 use locklab_contract::contract::Side;
-use locklab_contract::family::{CompiledFamily, Draw, Family, ListedLock};
+use locklab_contract::family::{CompiledFamily, Draw, Family, InvalidSetting, ListedLock};
 use locklab_contract::model::{ModelConfig, ModelSize};
 use locklab_contract::prelude::*;
 use schemars::JsonSchema;
@@ -98,7 +98,7 @@ impl Family for Locks {
         [&server[..], &client, &driver, &["counts_holds", "reentrant"]].concat()
     }
 
-    fn settled(protocol: Semaphore) -> Result<Semaphore, (String, String)> {
+    fn settled(protocol: Semaphore) -> Result<Semaphore, InvalidSetting> {
         protocol.settings.check()?;
         Ok(protocol)
     }

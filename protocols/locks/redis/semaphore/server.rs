@@ -14,7 +14,7 @@ pub struct Members(BTreeMap<LockId, Stamped>);
 
 impl Members {
     /// Returns the owners of permits, in the order of their time stamps.
-    pub fn of(&self, lock: LockId) -> impl Iterator<Item = Owner> + '_ {
+    pub(crate) fn of(&self, lock: LockId) -> impl Iterator<Item = Owner> + '_ {
         self.0.get(&lock).into_iter().flatten().map(|(_, value)| value.owner)
     }
 }
@@ -45,7 +45,7 @@ impl SemaphoreServer {
     }
 
     /// Returns the members of all sets, as they are in memory.
-    pub fn members(&self) -> &Members {
+    pub(crate) fn members(&self) -> &Members {
         &self.members
     }
 

@@ -4,9 +4,8 @@ use super::Policy;
 use super::naive::NaiveClient;
 use super::plain::PlainClient;
 use super::watchdog::WatchdogClient;
-use crate::common::eviction;
 use crate::common::message::RedisMessage;
-use crate::common::{RedisClientTimer, RedisSettings};
+use crate::common::{RedisClientTimer, RedisSettings, eviction};
 use locklab_contract::prelude::*;
 use std::fmt;
 

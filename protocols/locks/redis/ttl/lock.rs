@@ -28,10 +28,10 @@ pub use client::TtlClient;
 
 use crate::common::keys::Keys;
 use crate::common::message::RedisMessage;
-use crate::common::{Redis, RedisSettings};
+use crate::common::{Redis, RedisClientTimer, RedisSettings};
 use locklab_contract::contract::specification::Specification;
 use locklab_contract::contract::{Erased, Side};
-use locklab_contract::family::{CompiledFamily, Draw, Family, ListedLock};
+use locklab_contract::family::{CompiledFamily, Draw, Family, InvalidSetting, ListedLock};
 use locklab_contract::model::{BorderVisitor, ModelConfig, ModelSize};
 use locklab_contract::prelude::*;
 use schemars::JsonSchema;
@@ -79,11 +79,8 @@ pub enum Policy {
 }
 
 impl Policy {
-    /// All policies, in the order of reports.
-    pub const ALL: [Self; 4] = [Self::Naive, Self::Plain, Self::Watchdog, Self::WatchdogSilent];
-
     /// Returns the name of the lock with this policy, on the command line and in reports.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Naive => "ttl-naive",
             Self::Plain => "ttl",
@@ -153,7 +150,7 @@ impl Family for Locks {
         RedisSettings::VOIDS
     }
 
-    fn settled(protocol: Ttl) -> Result<Ttl, (String, String)> {
+    fn settled(protocol: Ttl) -> Result<Ttl, InvalidSetting> {
         if protocol.policy != Policy::Naive {
             protocol.settings.check()?;
         }
@@ -235,6 +232,10 @@ impl Protocol for Ttl {
             renews,
             ..Semantics::default()
         }
+    }
+
+    fn is_call_timeout(&self, timer: &RedisClientTimer) -> bool {
+        matches!(timer, RedisClientTimer::GiveUp(..) | RedisClientTimer::ReleaseOver(..))
     }
 
     fn is_renewal(&self, message: &RedisMessage) -> bool {

@@ -12,13 +12,13 @@ use std::time::Duration;
 
 /// Returns the configurations of the family that are checked in this size: `ttl`, `ttl-naive`,
 /// then the renewing locks.
-pub fn ttl_configs(size: ModelSize) -> Vec<ModelConfig<Ttl>> {
+pub(crate) fn ttl_configs(size: ModelSize) -> Vec<ModelConfig<Ttl>> {
     if !size.has_one_server() {
         return Vec::new();
     }
     let clients = size.clients();
     let of = |fencing| match clients {
-        0..=2 => ttl(clients, 1, fencing).with_alike_nodes(2).with_second_tries(),
+        0..=2 => ttl(clients, 1, fencing).with_symmetric_nodes(2).with_second_tries(),
         _ => ttl_crowded(clients, 2, fencing),
     };
     let fences = [Fencing::None, Fencing::Writes, Fencing::ReadsAndWrites];
@@ -86,7 +86,7 @@ fn renewing(clients: usize) -> Vec<ModelConfig<Ttl>> {
 /// retry, a timeout, a lease expiry and a power failure of the server. Any message may be late.
 pub fn every_fault() -> ModelConfig<Ttl> {
     let config = ModelConfig::new(Ttl::default(), 2, 2, Fencing::ReadsAndWrites);
-    let config = config.with_alike_nodes(2).on_connections().with_second_tries();
+    let config = config.with_symmetric_nodes(2).on_connections().with_second_tries();
     let mut config = config.ignoring(&[Guarantee::MutualExclusion]).checking(Guarantee::LeaseKept);
     let crashing = CrashingNodes::Servers;
     config.bounds =
@@ -125,7 +125,7 @@ pub fn ttl(clients: usize, sections: u8, fencing: Fencing) -> ModelConfig<Ttl> {
 
 /// Returns the model of `ttl` with three clients or more, on connections. One lease ends.
 pub fn ttl_crowded(clients: usize, sections: u8, fencing: Fencing) -> ModelConfig<Ttl> {
-    let mut config = ttl(clients, sections, fencing).with_alike_nodes(2).on_connections();
+    let mut config = ttl(clients, sections, fencing).with_symmetric_nodes(2).on_connections();
     config.bounds.expiries = 1;
     config
 }
@@ -134,7 +134,8 @@ pub fn ttl_crowded(clients: usize, sections: u8, fencing: Fencing) -> ModelConfi
 /// for the lock again: what was meant for its former life still arrives. A pause alone breaks mutual
 /// exclusion, so it is not watched: a run goes on.
 pub fn ttl_reborn(clients: usize) -> ModelConfig<Ttl> {
-    let mut config = ttl(clients, 1, Fencing::ReadsAndWrites).with_alike_nodes(2).on_connections();
+    let mut config =
+        ttl(clients, 1, Fencing::ReadsAndWrites).with_symmetric_nodes(2).on_connections();
     config.bounds = Bounds {
         acquires: 2,
         retries: 1,

@@ -72,7 +72,7 @@ impl WatchdogClient {
     }
 
     /// Iterates over its claims, in the order of their locks.
-    pub fn claims(&self) -> impl Iterator<Item = (LockId, &Claim)> {
+    pub(crate) fn claims(&self) -> impl Iterator<Item = (LockId, &Claim)> {
         self.plain.claims()
     }
 
@@ -81,7 +81,8 @@ impl WatchdogClient {
     }
 
     /// Returns the watchdogs of the locks that it holds.
-    pub fn watches(&self) -> &BTreeMap<LockId, Watch> {
+    #[cfg(test)]
+    pub(crate) fn watches(&self) -> &BTreeMap<LockId, Watch> {
         &self.watches
     }
 

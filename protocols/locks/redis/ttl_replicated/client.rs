@@ -6,8 +6,7 @@ mod tests;
 use super::{
     RedisAnswer, RedisClientTimer, RedisMessage, RedisReply, ReplicatedMessage, TtlReplicated,
 };
-use crate::common::eviction;
-use crate::common::{Claim, Fx, Phase};
+use crate::common::{Fx, Phase, eviction};
 use crate::ttl::TtlClient;
 use crate::ttl::plain::PlainClient;
 use crate::ttl::watchdog::WatchdogClient;
@@ -41,7 +40,8 @@ impl ReplicatedClient {
     }
 
     /// Iterates over its claims, in the order of their locks.
-    pub fn claims(&self) -> impl Iterator<Item = (LockId, &Claim)> {
+    #[cfg(test)]
+    pub(crate) fn claims(&self) -> impl Iterator<Item = (LockId, &crate::common::Claim)> {
         let claims: Vec<_> = match &self.inner {
             SingleServerClient::Plain(client) => client.claims().collect(),
             SingleServerClient::Renewing(client) => client.claims().collect(),

@@ -30,13 +30,14 @@
 //! - `WAIT` fixes the first flaw, but no lock is granted while the replica is down. The lease is
 //!   still measured on two clocks.
 
-use crate::common::RedisClientTimer;
-use crate::common::RedisSettings;
 use crate::common::keys::{Keys, KeysChange};
 use crate::common::message::{RedisAnswer, RedisMessage, RedisReply, RedisRequest};
+use crate::common::{RedisClientTimer, RedisSettings};
 use crate::ttl::watchdog;
 use locklab_contract::contract::Side;
-use locklab_contract::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
+use locklab_contract::family::{
+    CompiledFamily, Draw, DrawnValues, Family, InvalidSetting, ListedLock,
+};
 use locklab_contract::model::{ModelConfig, ModelSize};
 use locklab_contract::prelude::*;
 use locklab_contract::text::{duration, optional_duration};
@@ -130,9 +131,9 @@ impl Family for Locks {
         RedisSettings::VOIDS
     }
 
-    fn settled(protocol: TtlReplicated) -> Result<TtlReplicated, (String, String)> {
+    fn settled(protocol: TtlReplicated) -> Result<TtlReplicated, InvalidSetting> {
         if protocol.renews && protocol.settings.never_expires {
-            return Err(("renews".to_owned(), "has no effect with `never_expires`".to_owned()));
+            return Err(InvalidSetting::new("renews", "has no effect with `never_expires`"));
         }
         protocol.settings.check_renewal(protocol.renews)?;
         protocol.settings.check().map(|()| protocol)
@@ -269,7 +270,7 @@ impl Disk for ReplicaDisk {
 }
 
 /// The number of messages in a hundred that may be lost between the servers.
-const MOST_LOSS: u32 = 10;
+const MAX_LOSS: u32 = 10;
 
 impl TtlReplicated {
     /// Returns the assumptions under which the replica always hears from its primary in time.
@@ -339,7 +340,7 @@ impl Protocol for TtlReplicated {
         // After the faults, one server may have to learn that the other one leads.
         let mut progress = self.settings.progress(self.failover_timeout * 2);
         for promise in &mut progress {
-            promise.assumes.push(Assumption::UsualLossAtMostPercent(MOST_LOSS));
+            promise.assumes.push(Assumption::UsualLossAtMostPercent(MAX_LOSS));
         }
         promises.extend(progress.into_iter().filter(|_| !self.settings.never_expires));
         let narrowed = promises.into_iter().map(|promise| self.settings.unless_holds_leak(promise));

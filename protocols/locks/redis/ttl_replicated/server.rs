@@ -99,17 +99,18 @@ impl Replica {
     }
 
     /// Returns true if it believes to be the primary.
-    pub fn is_primary(&self) -> bool {
+    pub(crate) fn is_primary(&self) -> bool {
         matches!(self.part, Part::Primary { .. })
     }
 
     /// Returns the highest epoch that it knows.
-    pub fn epoch(&self) -> u64 {
+    #[cfg(test)]
+    pub(crate) fn epoch(&self) -> u64 {
         self.epoch
     }
 
     /// Returns its keys. Those of a replica count for nothing until it is promoted.
-    pub fn keys(&self) -> &Keys {
+    pub(crate) fn keys(&self) -> &Keys {
         self.store.keys()
     }
 
@@ -118,7 +119,7 @@ impl Replica {
         Stream { epoch: self.epoch, life: self.life }
     }
 
-    fn tell_other(&self, body: ReplicatedMessage, fx: &mut Fx) {
+    fn send_to_peer(&self, body: ReplicatedMessage, fx: &mut Fx) {
         fx.send(other(self.id), body);
     }
 
@@ -138,7 +139,7 @@ impl Replica {
                 let timer = ReplicaTimer::Failover(heard);
                 fx.arm(timer, Clock::Monotonic, self.setting.failover_timeout);
                 let epoch = self.epoch;
-                self.tell_other(ReplicatedMessage::Missing { epoch }, fx);
+                self.send_to_peer(ReplicatedMessage::Missing { epoch }, fx);
             }
         }
     }
@@ -155,11 +156,11 @@ impl Replica {
         let stream = self.stream();
         let offset = self.offset;
         let change = ReplicatedMessage::Change { stream, offset, change };
-        self.tell_other(change, fx);
+        self.send_to_peer(change, fx);
     }
 
     /// Takes another role. The account of all locks that it has a key for changes with it.
-    fn play(&mut self, epoch: u64, part: Part, fx: &mut Fx) {
+    fn change_role(&mut self, epoch: u64, part: Part, fx: &mut Fx) {
         self.epoch = epoch;
         self.part = part;
         self.offset = 0;
@@ -178,7 +179,7 @@ impl Replica {
     /// end now, by its own clock.
     fn promote(&mut self, fx: &mut Fx) {
         let disconnected = self.setting.replica_timeout.map(|_| Duration::ZERO);
-        self.play(self.epoch + 1, new_primary(disconnected), fx);
+        self.change_role(self.epoch + 1, new_primary(disconnected), fx);
         self.store.run(fx);
     }
 
@@ -190,7 +191,7 @@ impl Replica {
             }
         }
         fx.disarm(ReplicaTimer::Ping);
-        self.play(epoch, NEW_REPLICA, fx);
+        self.change_role(epoch, NEW_REPLICA, fx);
     }
 
     /// Compares epochs with the sender of a message, and returns true if they are the same. Becomes
@@ -280,7 +281,7 @@ impl Replica {
     }
 
     /// Handles a sign of life of its primary. Returns true if its state belongs to that stream.
-    fn hear_primary(&mut self, theirs: Stream, fx: &mut Fx) -> bool {
+    fn on_primary_message(&mut self, theirs: Stream, fx: &mut Fx) -> bool {
         if !self.same_epoch(theirs.epoch, fx) {
             return false;
         }
@@ -295,7 +296,7 @@ impl Replica {
     }
 
     fn follow(&mut self, theirs: Stream, offset: u64, change: Option<KeysChange>, fx: &mut Fx) {
-        let known = self.hear_primary(theirs, fx);
+        let known = self.on_primary_message(theirs, fx);
         if self.is_primary() || theirs.epoch != self.epoch {
             return;
         }
@@ -307,7 +308,7 @@ impl Replica {
             _ if known && offset <= self.offset => {}
             _ => {
                 let epoch = self.epoch;
-                self.tell_other(ReplicatedMessage::Missing { epoch }, fx);
+                self.send_to_peer(ReplicatedMessage::Missing { epoch }, fx);
                 return;
             }
         }
@@ -316,11 +317,11 @@ impl Replica {
 
     fn confirm(&self, stream: Stream, fx: &mut Fx) {
         let offset = self.offset;
-        self.tell_other(ReplicatedMessage::Acknowledged { stream, offset }, fx);
+        self.send_to_peer(ReplicatedMessage::Acknowledged { stream, offset }, fx);
     }
 
     fn copy(&mut self, theirs: Stream, offset: u64, keys: Keys, fx: &mut Fx) {
-        let known = self.hear_primary(theirs, fx);
+        let known = self.on_primary_message(theirs, fx);
         let Part::Replica { stream, .. } = &mut self.part else {
             return;
         };
@@ -333,7 +334,7 @@ impl Replica {
         self.confirm(theirs, fx);
     }
 
-    fn hear_server(&mut self, body: ReplicatedMessage, fx: &mut Fx) {
+    fn on_server_message(&mut self, body: ReplicatedMessage, fx: &mut Fx) {
         match body {
             ReplicatedMessage::Change { stream, offset, change } => {
                 self.follow(stream, offset, change, fx)
@@ -351,7 +352,7 @@ impl Replica {
                         offset: self.offset,
                         keys: self.store.keys().clone(),
                     };
-                    self.tell_other(copy, fx);
+                    self.send_to_peer(copy, fx);
                 }
             }
             ReplicatedMessage::Client(_) => {}
@@ -394,7 +395,7 @@ impl Node for Replica {
                 from,
                 body: ReplicatedMessage::Client(RedisMessage::Request(request)),
             } => self.request(from, &request, fx),
-            Input::Message { from: NodeId::Server(_), body } => self.hear_server(body, fx),
+            Input::Message { from: NodeId::Server(_), body } => self.on_server_message(body, fx),
             Input::Clock(Clock::Wall, now) => {
                 let expiry = self.store.recheck(now, fx);
                 self.changed(expiry, fx);

@@ -4,8 +4,8 @@
 //! fires them in any order and any number of times. It fulfils these duties of the contract: one
 //! step at a time, effects in their order, and the answer to a question is the next input.
 
-use locklab_protocols::contract::{Effect, EffectList, Event, Machine};
-use locklab_protocols::prelude::*;
+use locklab_contract::contract::{Effect, EffectList, Event, Machine};
+use locklab_contract::prelude::*;
 use proptest::sample::Index;
 
 /// A move of the adversary.

@@ -5,8 +5,14 @@ use locklab_scenarios::program;
 
 /// The commands that the help lists.
 const TASKS: [(&str, &[&str]); 5] = [
-    ("Choose and compare locks", &["choose", "about", "lease", "compare", "run", "load"]),
-    ("Test your code", &["test", "adapter", "search", "real", "replay", "judge"]),
+    (
+        "Choose and compare locks",
+        &["choose", "about", "lease", "envelope", "compare", "run", "load", "live"],
+    ),
+    (
+        "Test your code",
+        &["test", "adapter", "search", "real", "replay", "shrink", "mutants", "judge"],
+    ),
     ("Model-check a design", &["check", "explore"]),
     ("Work with results", &["report", "gate", "merge"]),
     ("Look things up", &["list", "completions", "man"]),
@@ -68,6 +74,10 @@ mod tests {
         let mut listed: Vec<&str> = TASKS.iter().flat_map(|(_, names)| *names).copied().collect();
         listed.sort_unstable();
         assert_eq!(listed, Vec::from_iter(BTreeSet::from_iter(visible_commands(&program))));
+        for hidden in program.get_subcommands().filter(|command| command.is_hide_set()) {
+            let about = hidden.get_about().unwrap_or_default().to_string();
+            assert!(about.ends_with("(internal)"), "`{}` is hidden", hidden.get_name());
+        }
         let help = program.render_help().to_string();
         assert_eq!(help.lines().find(|line| line.len() > 100), None);
     }

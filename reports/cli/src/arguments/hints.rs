@@ -4,11 +4,10 @@ use crate::commands::visible_commands;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, Command};
 use locklab_scenarios::program;
-use locklab_scenarios::sim::names::nearest;
+use locklab_sim::names::nearest;
 
 /// The commands that a build for another system lacks.
-const UNIX_COMMANDS: [&str; 8] =
-    ["about", "adapter", "client", "live", "real", "serve", "test", "validate"];
+const UNIX_COMMANDS: [&str; 5] = ["about", "adapter", "live", "real", "test"];
 
 /// Returns a better message for an error in `words`, the whole command line.
 pub(super) fn hint(program: &Command, words: &[String], error: &clap::Error) -> Option<String> {
@@ -24,7 +23,7 @@ pub(super) fn hint(program: &Command, words: &[String], error: &clap::Error) -> 
             negative_value(words, flag).or_else(|| positional_as_flag(command, flag))
         }
         ErrorKind::MissingRequiredArgument => missing_scenario(command, words, &invalid)
-            .or_else(|| required_by_option((program, command), words, &invalid)),
+            .or_else(|| required_by_option(program, command, words, &invalid)),
         ErrorKind::ArgumentConflict => {
             let mut both = [invalid, context(error, ContextKind::PriorArg)].concat();
             both.sort_unstable();
@@ -118,7 +117,8 @@ fn missing_scenario(command: &Command, words: &[String], missing: &[&str]) -> Op
 
 /// Finds the option that requires a missing argument, by parsing the command line without each.
 fn required_by_option(
-    (program, command): (&Command, &Command),
+    program: &Command,
+    command: &Command,
     words: &[String],
     missing: &[&str],
 ) -> Option<String> {

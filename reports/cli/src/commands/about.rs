@@ -6,17 +6,16 @@ mod validation;
 use crate::error::CliError;
 use crate::output;
 use clap::Args;
-use locklab_formats::advice::LimitTable;
 use locklab_formats::exit::Exit;
 use locklab_formats::tables::limit_items;
-use locklab_formats::terminal::{Terminal, TextStyle};
+use locklab_limits::advice::LimitTable;
 use locklab_protocols::locks;
 use locklab_protocols::profiles::Product;
-use locklab_scenarios::catalogue;
-use locklab_scenarios::program;
-use locklab_scenarios::real::Adapter;
+use locklab_real::Adapter;
 use locklab_scenarios::registry::RegisteredLock;
-use locklab_scenarios::scenario::OwnNumbers;
+use locklab_scenarios::scenario::Overrides;
+use locklab_scenarios::{catalogue, program};
+use locklab_text::terminal::{Terminal, TextStyle};
 use profile::Section;
 use std::fmt::Write;
 
@@ -62,7 +61,7 @@ fn of_product(lock: &'static RegisteredLock, product: &Product, terminal: &Termi
 }
 
 fn limits(lock: &'static RegisteredLock, replays: bool) -> Section {
-    let table = LimitTable::measure(&[lock], &OwnNumbers::default());
+    let table = LimitTable::measure(&[lock], &Overrides::default());
     let items = table.products.iter().flat_map(|limits| limit_items(limits, replays));
     ("Limits without fencing".to_owned(), items.collect())
 }
@@ -133,7 +132,7 @@ const FEW: usize = 3;
 
 /// The commands that run these adapters on real servers.
 fn commands(fits: impl Fn(&Adapter) -> bool) -> String {
-    let fitting = locklab_scenarios::real::adapters().into_iter().filter(fits);
+    let fitting = locklab_real::adapters().into_iter().filter(fits);
     let call = program::call();
     fitting.map(|Adapter { about, .. }| format!("  {call} real {}\n", about.name)).collect()
 }

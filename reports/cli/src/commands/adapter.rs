@@ -7,14 +7,14 @@ use crate::options::adapter::{AdapterOptions, arguments, lease};
 use crate::output;
 use crate::stop::end_on_ctrl_c;
 use clap::{Args, Subcommand, ValueEnum};
-use locklab_formats::ReplayCommands;
+use locklab_driver::line_protocol;
 use locklab_formats::exit::Exit;
-use locklab_formats::terminal::{Terminal, TextStyle, many};
+use locklab_real as host;
+use locklab_real::conformance::{AdapterCheck, CheckResult, check, check_in_wall_clock_time};
+use locklab_real::{Adapter, Recipe, Site};
 use locklab_scenarios::program;
-use locklab_scenarios::real::conformance::{
-    AdapterCheck, CheckResult, check, check_in_wall_clock_time,
-};
-use locklab_scenarios::real::{self as host, Adapter, Recipe, Site, line_protocol};
+use locklab_scenarios::replay_commands::ReplayCommands;
+use locklab_text::terminal::{Terminal, TextStyle, many};
 use std::path::PathBuf;
 use std::time::Duration;
 

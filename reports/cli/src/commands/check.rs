@@ -11,17 +11,16 @@ use crate::options::jobs::Jobs;
 use crate::output::{self, note, progress};
 use clap::{ArgGroup, Args, value_parser};
 use indicatif::ProgressBar;
+use locklab_contract::family::Description;
+use locklab_contract::model::ModelSize;
+use locklab_contract::text::parse_duration;
 use locklab_formats::checks::THEOREM;
 use locklab_formats::exit::Exit;
-use locklab_formats::terminal::{Terminal, many};
 use locklab_models::defaults::are_derived;
-use locklab_models::{Limits, MOST_NODES, ModelCheck, SearchProgress, model_checks};
-use locklab_protocols::family::Description;
-use locklab_protocols::model::ModelSize;
-use locklab_scenarios::determinism::Divergence;
+use locklab_models::{Limits, MAX_NODES, ModelCheck, SearchProgress, model_checks};
 use locklab_scenarios::program;
 use locklab_scenarios::registry::RegisteredLock;
-use locklab_scenarios::sim::text::parse_duration;
+use locklab_text::terminal::{Terminal, many};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -96,10 +95,10 @@ impl SizeArguments {
         let clients = self.clients.unwrap_or(2);
         // The storage is a node too.
         let nodes = usize::from(servers) + usize::from(clients) + 1;
-        if nodes > MOST_NODES {
+        if nodes > MAX_NODES {
             return Err(CliError::Asked(format!(
                 "{servers} servers, {clients} clients and the storage make {nodes} nodes, but a \
-                 model supports at most {MOST_NODES}; use fewer servers or clients"
+                 model supports at most {MAX_NODES}; use fewer servers or clients"
             )));
         }
         Ok(ModelSize {
@@ -124,7 +123,7 @@ pub(super) fn chosen(
     let meant = |name: &String| match name.as_str() {
         "storage" => Ok("storage"),
         name => crate::options::named::modelled_lock(name).map(algorithm_of).map_err(|error| {
-            match locklab_scenarios::sim::names::nearest(name, [THEOREM]) {
+            match locklab_sim::names::nearest(name, [THEOREM]) {
                 Some(near) => {
                     CliError::Asked(format!("unknown lock `{name}`; did you mean `{near}`?"))
                 }
@@ -159,7 +158,7 @@ fn ensure_repeatable(names: &[String]) -> Result<(), CliError> {
         |lock: &&RegisteredLock| names.is_empty() || names.iter().any(|it| it == lock.name());
     let locks = program::locks().entries().iter().filter(is_meant);
     for lock in locks.filter(|lock| lock.is_own() && lock.description().build.is_some()) {
-        if let Some(divergence) = Divergence::of_lock(lock) {
+        if let Some(divergence) = lock.divergence() {
             return Err(CliError::Asked(format!("`{}` is {divergence}", lock.name())));
         }
     }
@@ -231,9 +230,9 @@ struct Watch {
 }
 
 impl Watch {
-    fn new(quiet: bool, (place, all): (usize, usize), protocol: &str) -> Self {
+    fn new(quiet: bool, number: usize, total: usize, protocol: &str) -> Self {
         let bar = progress::styled_bar(quiet, "states", "{prefix}: {wide_msg}");
-        bar.set_prefix(format!("{place}/{all} {protocol}"));
+        bar.set_prefix(format!("{number}/{total} {protocol}"));
         Self { bar, counted: "states", budget: None }
     }
 

@@ -4,23 +4,27 @@ mod products;
 mod questions;
 
 use crate::error::CliError;
+use crate::ignored;
 use crate::options::deployment::DeploymentOptions;
 use crate::options::overrides::SystemOptions;
 use crate::output::{self, Output, note};
 use crate::stop::end_on_ctrl_c;
 use clap::builder::BoolishValueParser;
 use clap::{Args, ValueEnum, value_parser};
-use locklab_formats::advice::{Choice, Needs, Requirements, Safety, WorkloadKind, dangers};
-use locklab_formats::deployment::describe;
+use locklab_contract::text::parse_duration;
 use locklab_formats::exit::Exit;
-use locklab_formats::terminal::{Terminal, is_watched, many};
+use locklab_formats::gaps;
 use locklab_formats::{html, tables};
+use locklab_limits::advice::Candidate;
+use locklab_limits::advice::{Choice, Needs, Requirements, Safety, WorkloadKind, dangers};
+use locklab_limits::deployment::describe;
+use locklab_limits::limits::{Trial, known};
 use locklab_protocols::profiles::TIMEOUTS;
 use locklab_scenarios::deployment::{Deployment, Usage};
-use locklab_scenarios::limits::{Trial, known};
+use locklab_scenarios::gap::Gap;
 use locklab_scenarios::registry::Registry;
-use locklab_scenarios::scenario::{OwnNumbers, Scenario};
-use locklab_scenarios::sim::text::parse_duration;
+use locklab_scenarios::scenario::{Overrides, Scenario};
+use locklab_text::terminal::{Terminal, is_watched, many};
 use questions::Interview;
 use std::io::{self, IsTerminal};
 use std::path::{Path, PathBuf};
@@ -31,7 +35,7 @@ use std::time::Duration;
 pub(crate) struct Choose {
     /// Impact of two clients holding the lock at once. If omitted, `choose` prompts for its inputs
     /// in a terminal, and otherwise defaults to `damage`
-    #[arg(long = "impact", alias = "harm", value_enum, value_name = "IMPACT")]
+    #[arg(long = "impact", value_enum, value_name = "IMPACT")]
     harm: Option<Harm>,
     /// What the lock guards. This sets the default of --hold
     #[arg(long, value_enum, value_name = "KIND")]
@@ -139,6 +143,12 @@ impl Choose {
         if deployment.has_environment() {
             choice.requirements += &format!(" With {}.", describe(deployment));
         }
+        choice.gaps = ignored::gaps();
+        let is_untested = |it: &Candidate| matches!(it.safety, Safety::NotTested { .. });
+        if choice.recommended.is_empty() && choice.candidates.iter().all(is_untested) {
+            let locks = choice.candidates.iter().map(|it| it.limits.lock.clone());
+            choice.gaps.extend(locks.map(|subject| Gap::NotMeasured { subject }));
+        }
         if let Some(directory) = &self.scenarios {
             write_scenarios(directory, &needs, deployment, &choice)?;
         }
@@ -148,14 +158,13 @@ impl Choose {
         if let Some(html) = html {
             html.write(|file| file.write_all(html::recommendation(&choice).as_bytes()));
         }
+        let gaps = gaps::text(&choice.gaps, terminal);
         output::print(&match self.json {
             Some(None) => choice.to_json(),
-            _ if self.details => tables::choice(&choice, terminal),
-            _ => tables::short_choice(&choice, terminal),
+            _ if self.details => tables::choice(&choice, terminal) + &gaps,
+            _ => tables::short_choice(&choice, terminal) + &gaps,
         });
-        let mut answers = choice.candidates.iter().map(|candidate| &candidate.safety);
-        let is_untested = answers.all(|safety| matches!(safety, Safety::NotTested { .. }));
-        Ok(if is_untested && choice.recommended.is_empty() { Exit::Undecided } else { Exit::Fine })
+        Ok(Exit::Fine.unless(&choice.gaps))
     }
 
     fn requirements(&self) -> Requirements {
@@ -185,9 +194,9 @@ fn write_scenarios(
         file.write(|file| file.write_all(scenario.to_toml().as_bytes()));
         Ok::<(), CliError>(())
     };
-    let Requirements { correctness, checks_tokens, pause, .. } = *needs;
-    for danger in dangers(Needs { nothing_lost: correctness, fence: checks_tokens, pause }) {
-        let mut scenario = deployment.apply_with(danger.scenario, OwnNumbers::put_into_worst_case);
+    let Requirements { checks_tokens, pause, .. } = *needs;
+    for danger in dangers(Needs { fence: checks_tokens, pause }) {
+        let mut scenario = deployment.apply_with(danger.scenario, Overrides::put_into_worst_case);
         scenario.lock.set_of("where-possible", TIMEOUTS, "product");
         write(&scenario.name, &scenario)?;
     }

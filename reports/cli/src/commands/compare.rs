@@ -7,10 +7,11 @@ mod plan;
 mod vary;
 
 use crate::error::CliError;
+use crate::ignored;
 use crate::options::deployment::DeploymentOptions;
 use crate::options::jobs::Jobs;
 use crate::options::named::library::LibraryOptions;
-use crate::options::overrides::OwnNumberOptions;
+use crate::options::overrides::OverrideOptions;
 use crate::options::require::Require;
 use crate::options::run_budget::BudgetOptions;
 use crate::output::report_files::OutputFiles;
@@ -19,10 +20,10 @@ use crate::stop::stop_runs_on_ctrl_c;
 use clap::{Args, value_parser};
 use locklab_formats::exit::Exit;
 use locklab_formats::merge::Shard;
-use locklab_formats::outcomes::SearchedReport;
-use locklab_formats::report::{CellAssessment, ReportCell, Seeds};
+use locklab_formats::report::{CellAssessment, Report, ReportCell, Seeds};
 use locklab_formats::tables;
-use locklab_formats::terminal::Terminal;
+use locklab_scenarios::gap::Gap;
+use locklab_text::terminal::Terminal;
 use plan::Scope;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -84,7 +85,7 @@ pub(crate) struct Compare {
     #[command(flatten)]
     deployment: DeploymentOptions,
     #[command(flatten)]
-    numbers: OwnNumberOptions,
+    numbers: OverrideOptions,
 }
 
 impl Compare {
@@ -105,22 +106,26 @@ impl Compare {
             output::print(&tables::limits(limits, terminal));
         }
         let mut results = plan.execute(limits, json.is_some() || outputs.wants().1, &stop)?;
-        let is_cut_short = results.searches.take_if(|_| stop.load(Ordering::Relaxed)).is_some();
+        let cut_short = results.searches.take_if(|_| stop.load(Ordering::Relaxed));
+        let is_cut_short = cut_short.is_some();
+        results.recorded_gaps = ignored::gaps();
+        results
+            .recorded_gaps
+            .extend(cut_short.map(|it| Gap::InterruptedSearch { runs: it.runs() }));
 
-        outputs.write(&results.report, results.searches.as_ref(), &[]);
+        outputs.write(&results, &[]);
         if let Some(json) = json {
             let text = results.to_json();
             json.write(|file| file.write_all(text.as_bytes()));
         }
-        results.report.limits.take_if(|_| limits_come_first);
+        results.limits.take_if(|_| limits_come_first);
         let exit = self.print(&results, terminal);
         note(!is_cut_short, "interrupted during the searches; the reports have only the scenarios");
         Ok(if is_cut_short { Exit::Stopped } else { exit })
     }
 
     /// Prints what follows the limits, and returns the exit code.
-    fn print(&self, results: &SearchedReport, terminal: &Terminal) -> Exit {
-        let report = &results.report;
+    fn print(&self, report: &Report, terminal: &Terminal) -> Exit {
         if let Some(partial) = report.partial {
             let missing = partial.of_runs - partial.runs;
             let text = "runs remaining; the reports are marked as partial";
@@ -141,7 +146,7 @@ impl Compare {
             note(self.quiet, text);
         }
         let exit = if report.partial.is_some() { Exit::Stopped } else { Exit::of(report) };
-        output::print(&self.format.render(results, terminal));
+        output::print(&self.format.render(report, terminal));
         exit
     }
 }

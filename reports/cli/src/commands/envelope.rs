@@ -6,24 +6,24 @@ mod worst_case;
 use crate::error::CliError;
 use crate::options::jobs::Jobs;
 use crate::options::named::library::LibraryOptions;
-use crate::options::overrides::{OwnNumberOptions, fits_envelopes, options, yours};
+use crate::options::overrides::{OverrideOptions, fits_envelopes, options, yours};
 use crate::output::{self, Output, note, progress};
 use crate::stop::stop_runs_on_ctrl_c;
 use clap::builder::{ArgPredicate, PossibleValue, PossibleValuesParser};
 use clap::{Args, value_parser};
 use indicatif::ProgressBar;
-use locklab_formats::ReplayCommands;
-use locklab_formats::advice::LimitTable;
-use locklab_formats::envelope::{EnvelopeReport, EnvelopeRow, OwnAmount, SCHEMA, chart};
+use locklab_contract::contract::Guarantee;
+use locklab_contract::text::percent;
+use locklab_formats::envelope::{EnvelopeReport, EnvelopeRow, OverrideAmount, SCHEMA, chart};
 use locklab_formats::exit::Exit;
 use locklab_formats::html;
-use locklab_formats::terminal::Terminal;
-use locklab_protocols::contract::Guarantee;
-use locklab_protocols::text::percent;
-use locklab_scenarios::envelope::{
+use locklab_limits::advice::LimitTable;
+use locklab_limits::envelope::{
     Measure, ProbeVerdict, PromiseExtent, ScalableFault, ToleranceSearch, border, promised,
 };
 use locklab_scenarios::registry::{RegisteredLock, Registry};
+use locklab_scenarios::replay_commands::ReplayCommands;
+use locklab_text::terminal::Terminal;
 use rayon::prelude::*;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -82,7 +82,7 @@ pub(crate) struct Envelope {
     #[arg(long, short)]
     quiet: bool,
     #[command(flatten)]
-    numbers: OwnNumberOptions,
+    numbers: OverrideOptions,
 }
 
 fn guarantees() -> PossibleValuesParser {
@@ -129,8 +129,10 @@ impl Envelope {
         let stop = Arc::new(AtomicBool::new(false));
         let store = ProbeStore::open(
             self.state.as_deref(),
-            (self.first_seed, self.seeds),
-            (self.numbers.conditions(), &self.library.option_arguments()),
+            self.first_seed,
+            self.seeds,
+            self.numbers.conditions(),
+            &self.library.option_arguments(),
         )?;
         let known = store.check(&registry, &stop);
         if known > 0 {
@@ -182,7 +184,7 @@ impl Envelope {
         let bar = progress::styled_bar(self.quiet, "probes", template);
         bar.set_length(pairs.len() as u64 * max_probes(measures.len()));
         let of_pair = |(over, entry): &(ScalableFault, &RegisteredLock)| {
-            self.of_pair(*over, entry, &measures, (store, stop, &bar))
+            self.of_pair(*over, entry, &measures, store, stop, &bar)
         };
         let found: Vec<Option<Vec<EnvelopeRow>>> = pairs.par_iter().map(of_pair).collect();
         bar.finish_and_clear();
@@ -202,7 +204,9 @@ impl Envelope {
         over: ScalableFault,
         entry: &RegisteredLock,
         measures: &[Measure],
-        (store, stop, bar): (&ProbeStore, &AtomicBool, &ProgressBar),
+        store: &ProbeStore,
+        stop: &AtomicBool,
+        bar: &ProgressBar,
     ) -> Option<Vec<EnvelopeRow>> {
         let mut left = max_probes(measures.len());
         let numbers = self.numbers.numbers();
@@ -232,8 +236,8 @@ impl Envelope {
             let step = over.step();
             let find = ToleranceSearch { measure: *measure, most, step, promised: up_to };
             let border = border(find, &mut probe)?;
-            let names = (over, *measure, entry.name());
-            let row = EnvelopeRow::of(names, (&border, most), &promised, &calls);
+            let row =
+                EnvelopeRow::of(over, *measure, entry.name(), &border, most, &promised, &calls);
             let yours = match yours(&numbers, over) {
                 Some(amount) if over.has(amount) => {
                     let held = match probe(amount)?.verdict(*measure) {
@@ -241,9 +245,9 @@ impl Envelope {
                         ProbeVerdict::Breaks(_) => Some(false),
                         ProbeVerdict::Open => None,
                     };
-                    Some(OwnAmount { amount, held })
+                    Some(OverrideAmount { amount, held })
                 }
-                yours => yours.map(|amount| OwnAmount { amount, held: None }),
+                yours => yours.map(|amount| OverrideAmount { amount, held: None }),
             };
             let mut row = EnvelopeRow { yours, ..row };
             if *measure == Measure::Guarantee(Guarantee::MutualExclusion) {

@@ -196,14 +196,6 @@ pub(super) const REAL: &str = "Examples:
 
 An adapter is a small program that wraps a lock client. See `locklab adapter --help` to write one.";
 
-pub(super) const VALIDATE: &str = "Examples:
-  locklab validate redis-py --scenarios 5 --seeds 1
-      Compare one profile with its library, in the fixed scenarios and five random ones
-  locklab validate --shard 3/8
-      Run shard 3 of 8; repeat the command to resume after an interruption
-  locklab validate redisson --recorded --set renew_percent=50
-      Check a changed profile against the runs that were recorded earlier";
-
 pub(super) const ADAPTER: &str = "Examples:
   locklab adapter new my-lock --from redis-py
       Create a Python adapter to edit
@@ -247,18 +239,6 @@ Formats:
       Jepsen, also as JSON or log lines; use :read-lock for a shared acquire
   {\"ClientId\":0,\"Input\":{\"op\":\"lock\",\"key\":\"a\"},\"Call\":3,\"Output\":{\"ok\":true},\"Return\":9}
       Porcupine; use `rlock` for a shared acquire";
-
-pub(super) const SERVE: &str = "Examples:
-  locklab serve ttl --data s1
-      Start a server; run `locklab client ttl` in other terminals
-  locklab serve raft --servers 3 --server 2 --data s2
-      Start the second of three servers";
-
-pub(super) const CLIENT: &str = "Examples:
-  locklab client ttl
-      Start a client, then type `acquire 1`, `release 1` or `quit`
-  locklab client raft --servers 3 --client 2
-      Start a second client of a three-server cluster";
 
 pub(super) const ABOUT: &str = "Examples:
   locklab about etcd

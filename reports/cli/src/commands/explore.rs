@@ -5,9 +5,9 @@ use crate::error::CliError;
 use crate::output::note;
 use crate::stop::end_on_ctrl_c;
 use clap::{Args, value_parser};
+use locklab_contract::contract::Guarantee;
 use locklab_formats::exit::Exit;
 use locklab_formats::{explorer, html};
-use locklab_protocols::contract::Guarantee;
 use std::net::{Ipv4Addr, SocketAddr};
 use tiny_http::{Header, Method, Request, Response, Server};
 

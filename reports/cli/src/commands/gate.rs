@@ -15,17 +15,18 @@ use crate::output::{self, Output, baseline_changes, heading, note};
 use crate::stop::{end_on_ctrl_c, stop_runs_on_ctrl_c};
 use clap::Args;
 use locklab_formats::exit::Exit;
+use locklab_formats::gaps;
 use locklab_formats::gate::{
-    Baseline, BaselineChange, Findings, GateVerdict, Syncs, Tolerances, check_whole,
+    Baseline, BaselineChange, GateVerdict, Tolerances, check_whole, upgrade,
 };
 use locklab_formats::junit::gate_junit;
 use locklab_formats::markdown::gate_markdown;
 use locklab_formats::report::{Report, ReportVerdict};
-use locklab_formats::terminal::Terminal;
-use locklab_formats::visible::visible_path;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::Registry;
-use locklab_scenarios::sim::runs_are_stopped;
+use locklab_sim::runs_are_stopped;
+use locklab_text::terminal::Terminal;
+use locklab_text::visible::visible_path;
 use runs::Runner;
 use searches::Searches;
 use std::fmt::Write as _;
@@ -45,7 +46,7 @@ pub(crate) struct Gate {
     baseline: PathBuf,
     /// Read the results from a report that `compare`, `real` or `test` wrote with `--json`, instead of
     /// running the baseline's scenarios
-    #[arg(long, alias = "json", value_name = "REPORT")]
+    #[arg(long, value_name = "REPORT")]
     report: Option<PathBuf>,
     #[command(flatten)]
     join: Join,
@@ -103,27 +104,22 @@ impl Gate {
             return self.compare_tests(baseline.as_ref(), input.as_ref(), terminal);
         }
         let required = self.require.for_scenarios()?;
-        let syncs = baseline.as_ref().map(|it| Syncs::from_json(&it.text)).unwrap_or_default();
-        let accepted =
-            baseline.as_ref().map(|it| Findings::from_json(&it.text)).unwrap_or_default();
-        let mut baseline =
-            baseline.map_or(Ok(None), |baseline| self.parse_baseline(&baseline.text))?;
-        let updated = self.update.then(|| Output::anew(&self.baseline)).transpose()?;
+        let baseline = baseline.map_or(Ok(None), |baseline| self.parse_baseline(&baseline.text))?;
+        let updated = self.update.then(|| Output::updating(&self.baseline)).transpose()?;
         let junit = self.junit.as_deref().map(Output::at).transpose()?;
         let markdown = self.markdown.as_deref().map(Output::at).transpose()?;
-        let Some(report) = self.results(baseline.as_ref(), &syncs, input)? else {
+        let Some(report) = self.results(baseline.as_ref(), input)? else {
             note(false, "interrupted; nothing was compared");
             return Ok(Exit::Stopped);
         };
-        baseline.iter_mut().for_each(|baseline| runs::drop_retired_pairs(baseline, &report));
         let comparable = baseline.as_ref().filter(|old| !self.update || old.seeds == report.seeds);
         if baseline.is_some() && comparable.is_none() {
             note(self.quiet, "the old baseline used different seeds, so no changes are shown");
         }
-        let mut verdict = GateVerdict::with_syncs(comparable, &syncs, &report, &required.0)
-            .map_err(CliError::asked)?;
+        let mut verdict =
+            GateVerdict::new(comparable, &report, &required.0).map_err(CliError::asked)?;
         let searches = Searches {
-            accepted: &accepted,
+            accepted: baseline.as_ref().and_then(|it| it.findings.as_ref()),
             required: &required.0,
             is_update: self.update,
             quiet: self.quiet,
@@ -140,19 +136,26 @@ impl Gate {
             file.write(|to| to.write_all(gate_markdown(&verdict).as_bytes()));
         }
         output::print(&self.page(&verdict, terminal));
+        // An update accepts the results as they are, but cannot supply what was not run.
+        let gaps = if self.update { &report.recorded_gaps } else { verdict.gaps() };
+        let mut exit = if self.update { Exit::Fine.unless(gaps) } else { verdict.exit() };
         if let Some(file) = updated {
             let tolerances =
                 baseline.as_ref().map_or_else(Tolerances::default, |old| old.tolerances);
-            let mut new = Baseline::of(&report, tolerances);
+            let mut new = Baseline { findings, ..Baseline::of(&report, tolerances) };
             paths::make_relative(
                 &mut new,
                 &self.baseline,
                 baseline.as_ref(),
                 self.report.as_deref(),
             );
-            file.write(|to| to.write_all(Syncs::of(&report).to_json(&new, &findings).as_bytes()));
+            if !file.write(|to| to.write_all(new.to_json().as_bytes())) {
+                exit = Exit::BadInput;
+            }
         }
-        Ok(if self.update || verdict.is_green() { Exit::Fine } else { Exit::Broken })
+        output::print(&gaps::text(gaps, terminal));
+        output::print(&self.outcome(exit, &verdict.counts(), verdict.regressions()));
+        Ok(exit)
     }
 
     /// Reads the baseline; `None` if `--update` is about to create it.
@@ -163,7 +166,7 @@ impl Gate {
             }
             return Err(CliError::File(format!(
                 "the baseline `{}` does not exist\n  help: add `--update` to create it",
-                locklab_formats::visible::visible_path(&self.baseline)
+                locklab_text::visible::visible_path(&self.baseline)
             )));
         }
         Input::read(&self.baseline).map(Some)
@@ -178,7 +181,9 @@ impl Gate {
         }
         let mut baseline = Baseline::from_json(text)
             .map_err(|why| CliError::unfit("a baseline", &self.baseline, &why))?;
-        paths::resolve(&mut baseline, &self.baseline);
+        for warning in upgrade::resolve_paths(&mut baseline, paths::directory(&self.baseline)) {
+            output::tell(&warning);
+        }
         Ok(Some(baseline))
     }
 
@@ -186,12 +191,13 @@ impl Gate {
     fn results(
         &self,
         baseline: Option<&Baseline>,
-        syncs: &Syncs,
         input: Option<Input<'_>>,
     ) -> Result<Option<Report>, CliError> {
         let stop = Arc::new(AtomicBool::new(false));
         let saved = input.map(|Input { path, text }| parse_report(path, &text)).transpose()?;
-        let saved = saved.map(|it| if self.update { it.without_found_runs() } else { it.report });
+        let saved = saved.map(|it| {
+            if self.update { it.without_found_runs() } else { Report { searches: None, ..it } }
+        });
         let registry = match &saved {
             Some(report) => runs::simulated_locks(report)?,
             None => {
@@ -206,7 +212,7 @@ impl Gate {
         if stop.load(Ordering::Relaxed) {
             return Ok(None);
         }
-        check_whole(&report).map_err(CliError::Asked)?;
+        check_whole(&report).map_err(CliError::asked)?;
         let is_decided = |verdict| matches!(verdict, ReportVerdict::Held | ReportVerdict::Broken);
         if self.update && !report.sampled().any(|cell| is_decided(cell.verdict)) {
             let message = "no guarantee held or was violated in these runs, so the baseline \
@@ -222,7 +228,7 @@ impl Gate {
         }
         self.join.to(&mut report, self.quiet)?;
         match baseline.filter(|_| !self.update) {
-            Some(baseline) => runner.examine(baseline, syncs, &mut report)?,
+            Some(baseline) => runner.examine(baseline, &mut report)?,
             None => runner.complete(&mut report)?,
         }
         Ok((!stop.load(Ordering::Relaxed)).then_some(report))
@@ -251,13 +257,10 @@ impl Gate {
         if self.all {
             page += &self.section("Undecided", verdict.undecided(), terminal);
         }
-        if let Some(note) = verdict.undecided_note().filter(|_| !self.update) {
-            let _ = writeln!(page, "{}", terminal.wrap(&note, 0));
-        }
         if let Some(violations) = verdict.expected_violations().summary() {
             let _ = writeln!(page, "{violations}.");
         }
-        page + &self.outcome(&verdict.counts(), verdict.regressions())
+        page
     }
 
     fn changes(
@@ -283,11 +286,13 @@ impl Gate {
     }
 
     /// The last lines: whether the gate passed, and how to accept the changes.
-    fn outcome(&self, counts: &str, regressions: &[BaselineChange]) -> String {
-        let outcome = match (self.update, regressions.is_empty()) {
-            (true, _) => "baseline updated",
-            (false, true) => "the gate is green",
-            (false, false) => "the gate is RED",
+    fn outcome(&self, exit: Exit, counts: &str, regressions: &[BaselineChange]) -> String {
+        let outcome = match exit {
+            Exit::BadInput => "the baseline was NOT updated",
+            _ if self.update => "baseline updated",
+            Exit::Fine => "the gate is green",
+            Exit::Undecided => "the gate is INCONCLUSIVE",
+            _ => "the gate is RED",
         };
         let mut page = format!("{counts}: {outcome}.\n");
         if !self.update && regressions.iter().any(|change| !change.is_requirement()) {

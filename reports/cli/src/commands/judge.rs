@@ -1,26 +1,26 @@
 //! `locklab judge`: checks a lock history that was recorded elsewhere.
 
 use crate::error::CliError;
+use crate::history::judged;
 use crate::input::read_file;
 use crate::output::{self, Output};
 use clap::{Args, ValueEnum};
+use locklab_contract::text::parse_duration;
+use locklab_core::spec::Verdict;
+use locklab_core::spec::linearizable::{Budget, LockSemantics};
 use locklab_formats::exit::Exit;
 use locklab_formats::html;
 use locklab_formats::report::ReportFailure;
 use locklab_formats::tables::painted;
-use locklab_formats::terminal::{Terminal, TextStyle, many};
-use locklab_formats::visible::{visible, visible_path};
 use locklab_history::{
-    ColumnChoice, DateOrder, EventPattern, Format, HistoryReport, Layout, ReadOptions,
-    RecordedHistory, SourceError, TimeUnit,
+    ColumnChoice, DateOrder, EventPattern, Format, HistoryReport, ReadOptions, RecordedHistory,
+    SourceError, TimeUnit, UtcOffset,
 };
-use locklab_protocols::spec::Verdict;
-use locklab_protocols::spec::linearizable::{Budget, LockSemantics};
-use locklab_scenarios::history::judged;
-use locklab_scenarios::input::{decode_leniently, read_all};
+use locklab_scenarios::input::{decode, read_stream};
 use locklab_scenarios::program;
-use locklab_scenarios::sim::text::parse_duration;
 use locklab_scenarios::story::{self, ALL_TIME};
+use locklab_text::terminal::{Terminal, TextStyle, many};
+use locklab_text::visible::{visible, visible_path};
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -30,6 +30,14 @@ const MAX_HISTORY_BYTES: u64 = 1 << 30;
 
 /// The longest line that an error message quotes, in bytes.
 const MAX_QUOTED_LINE: usize = 300;
+
+/// The first bytes of each kind of compressed file, and the command that prints its content.
+const COMPRESSED: [(&[u8], &str); 4] = [
+    (b"\x1f\x8b", "gzip -dc"),
+    (b"\x28\xb5\x2f\xfd", "zstd -dc"),
+    (b"\xfd7zXZ", "xz -dc"),
+    (b"BZh91AY", "bzip2 -dc"),
+];
 
 /// Checks a lock history that was recorded elsewhere.
 #[derive(Args, Debug)]
@@ -52,9 +60,14 @@ pub(crate) struct Judge {
     #[arg(long, value_name = "TIME", value_parser = lease)]
     lease: Option<Duration>,
     /// The largest difference between the clocks of two hosts, such as 250ms. An overlap that it
-    /// could cause or hide is reported as unknown [default: all times are from one clock]
+    /// could cause or hide is reported as unknown. Pass 0s if all times are from one clock and
+    /// exact [default: a recorded overlap of up to 250ms is unknown]
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     skew: Option<Duration>,
+    /// The UTC offset of timestamps that state no time zone, such as +00:00 [default: they are in
+    /// one zone, which may have summer time]
+    #[arg(long, value_name = "OFFSET", allow_hyphen_values = true)]
+    utc_offset: Option<UtcOffset>,
     /// The order of day, month and year in a date such as 01/05/2026 [default: the one that fits
     /// the file]
     #[arg(long, value_enum, value_name = "ORDER")]
@@ -93,7 +106,7 @@ enum FormatArg {
     Edn,
     /// Porcupine's operations, as Go writes them in JSON
     Porcupine,
-    /// Lines with a client, a timestamp and a message, or with key=value pairs
+    /// Lines of text, key=value pairs or JSON, with or without a collector's prefix
     Log,
 }
 
@@ -132,21 +145,25 @@ impl Judge {
             output::print(&format!(
                 "\nThe first {events} calls and returns are not linearizable.\n"
             ));
-            if let Some(prefix) = prefix {
+        }
+        match (prefix.zip(self.prefix.as_deref()), report.failing_prefix) {
+            (Some((prefix, _)), Some(events)) => {
                 prefix
                     .write(|file| file.write_all(history.prefix_as_json_lines(events).as_bytes()));
             }
+            (Some((_, path)), None) => output::print(&format!(
+                "\nNo prefix was written to `{}`, because `linearizable` is not broken.\n",
+                visible_path(path)
+            )),
+            (None, _) => {}
         }
         if let Some(name) = report.alternative.map(|model| model.name()) {
             output::print(&format!(
                 "The history is linearizable as a {name}. If your lock is one, use `--as {name}`.\n"
             ));
         }
-        if report.is_broken() && history.describe_timing().is_none() {
-            output::print(
-                "If the lock has a lease, pass `--lease`. If the times are from several hosts, pass \
-                 `--skew`.\n",
-            );
+        if report.is_broken() && !history.is_leased() {
+            output::print("If the lock has a lease, pass `--lease`.\n");
         }
         if let Some(page) = page {
             // The page lists only violations, and would otherwise read as a pass.
@@ -169,11 +186,7 @@ impl Judge {
         self.file.as_os_str() == "-"
     }
 
-    fn read(&self) -> Result<RecordedHistory, CliError> {
-        let bytes = match self.reads_stdin() {
-            true => read_stdin()?,
-            false => read_file(&self.file, MAX_HISTORY_BYTES)?,
-        };
+    fn options(&self) -> ReadOptions {
         let format = self.format.map(|format| match format {
             FormatArg::Json => Format::Json,
             FormatArg::Csv => Format::Csv,
@@ -187,16 +200,29 @@ impl Judge {
             TimeUnitArg::Us => TimeUnit::Micros,
             TimeUnitArg::Ns => TimeUnit::Nanos,
         });
-        let mut layout = Layout::default();
-        layout.columns.clone_from(&self.columns);
-        layout.events.clone_from(&self.events);
-        layout.lease = self.lease;
-        layout.skew = self.skew;
-        layout.date_order = self.date_order.map(|order| match order {
+        let date_order = self.date_order.map(|order| match order {
             DateOrderArg::Dmy => DateOrder::DayFirst,
             DateOrderArg::Mdy => DateOrder::MonthFirst,
             DateOrderArg::Ymd => DateOrder::YearFirst,
         });
+        ReadOptions {
+            format,
+            time_unit,
+            date_order,
+            utc_offset: self.utc_offset,
+            columns: self.columns.clone(),
+            events: self.events.clone(),
+            lease: self.lease,
+            skew: self.skew,
+        }
+    }
+
+    fn read(&self) -> Result<RecordedHistory, CliError> {
+        let bytes = match self.reads_stdin() {
+            true => read_stdin()?,
+            false => read_file(&self.file, MAX_HISTORY_BYTES)?,
+        };
+        let options = self.options();
         let invalid = |why: &str| {
             let name = match self.reads_stdin() {
                 true => "standard input".to_owned(),
@@ -205,16 +231,34 @@ impl Judge {
             let help = format!("`{} judge --help` shows the formats", program::name());
             CliError::File(format!("{name} is not a history: {why}\n  help: {help}"))
         };
-        let text = decode_leniently(bytes).ok_or_else(|| {
-            invalid("it is not text in UTF-8 or UTF-16; export it as CSV or JSON")
-        })?;
+        if let Some((_, program)) = COMPRESSED.iter().find(|(start, _)| bytes.starts_with(start)) {
+            return Err(invalid(&format!("it is compressed; pipe it through `{program}`")));
+        }
+        // The line of an error counts too, because a malformed byte may be its cause.
+        let content = |text: &str| match RecordedHistory::read(text, &options) {
+            Ok(history) => history.fingerprint(),
+            Err(error) => format!("{error} {:?}", text.lines().nth(error.line.saturating_sub(1))),
+        };
+        // A line with a malformed byte could be an event whose pattern has that character.
+        let text = match self.events.iter().all(EventPattern::is_ascii) {
+            true => decode(&bytes, content),
+            false => decode(&bytes, str::to_owned),
+        };
+        let text = text.map_err(|why| invalid(&why.to_string()))?;
+        drop(bytes);
         if text.trim().is_empty() {
             return Err(invalid("it is empty"));
         }
-        match RecordedHistory::read_with(&text, ReadOptions { format, time_unit }, &layout) {
+        match RecordedHistory::read(&text, &options) {
             Err(error) => Err(invalid(&with_line(&error, &text))),
             Ok(history) if history.counts().0 == 0 => {
-                Err(invalid("it contains no operation that could have taken effect"))
+                let hint = match history.format() {
+                    Format::Edn | Format::Porcupine => "",
+                    _ => "; describe a log's messages with `--event 'acquired=took {lock}'`",
+                };
+                Err(invalid(&format!(
+                    "it contains no operation that could have taken effect{hint}"
+                )))
             }
             Ok(history) => Ok(history),
         }
@@ -233,7 +277,7 @@ impl Judge {
         let name = if self.reads_stdin() { "standard input" } else { &stem };
         let command = format!("{} judge {}", program::call(), self.file.display());
         let story = story::excerpt(&outcome, ALL_TIME);
-        let mut failure = ReportFailure::of(&outcome, &story, ("a history", name), command);
+        let mut failure = ReportFailure::of(&outcome, &story, "a history", name, command);
         let mut texts = Vec::new();
         for line in &mut failure.story {
             texts.extend(&mut line.node);
@@ -262,7 +306,7 @@ fn read_stdin() -> Result<Vec<u8>, CliError> {
     if io::stdin().is_terminal() {
         output::tell("reading the history from standard input; end it with Ctrl-D");
     }
-    read_all(io::stdin(), MAX_HISTORY_BYTES)
+    read_stream(io::stdin(), MAX_HISTORY_BYTES)
         .map_err(|error| CliError::File(format!("cannot read standard input: {error}")))
 }
 

@@ -1,6 +1,7 @@
 //! `locklab lease`: measures the trade-off between pause tolerance and takeover time.
 
 use crate::error::CliError;
+use crate::ignored;
 use crate::options::deployment::DeploymentOptions;
 use crate::options::named::library::{LibraryOptions, is_library};
 use crate::options::named::product_notes;
@@ -8,19 +9,21 @@ use crate::options::overrides::{SystemOptions, fits_lease};
 use crate::output::{self, Output, note, progress};
 use crate::stop::end_on_ctrl_c;
 use clap::{Args, value_parser};
-use locklab_formats::advice::{LimitTable, TradeOff};
-use locklab_formats::deployment::options;
-use locklab_formats::envelope::{LeaseReport, LeaseRow, LeaseTime};
+use locklab_contract::text::parse_duration;
+use locklab_formats::envelope::LeaseReport;
 use locklab_formats::exit::Exit;
+use locklab_formats::gaps;
 use locklab_formats::html;
-use locklab_formats::terminal::Terminal;
+use locklab_limits::advice::{LimitTable, TradeOff};
+use locklab_limits::deployment::options;
+use locklab_limits::envelope::{LeaseRow, LeaseTime, LeaseTradeOff};
+use locklab_limits::limits::Conditions;
 use locklab_scenarios::deployment::Usage;
-use locklab_scenarios::envelope::LeaseTradeOff;
-use locklab_scenarios::limits::Conditions;
+use locklab_scenarios::gap::Gap;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::sim::text::parse_duration;
 use locklab_scenarios::story::span;
+use locklab_text::terminal::Terminal;
 use rayon::prelude::*;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -46,7 +49,7 @@ pub(crate) struct Lease {
     library: LibraryOptions,
     /// Lease durations to compare [default: 2s,5s,10s,20s,30s,60s, or longer ones if --hold or --pause
     /// needs them; also that of --system]
-    #[arg(long, alias = "lease", value_name = "TIME", value_delimiter = ',', value_parser = parse_duration)]
+    #[arg(long, value_name = "TIME", value_delimiter = ',', value_parser = parse_duration)]
     leases: Vec<Duration>,
     /// Longest pause that you expect; the output shows which leases tolerate it
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
@@ -90,9 +93,17 @@ impl Lease {
         let bar = progress::bar(self.quiet, "leases");
         bar.set_length(pairs.len() as u64);
         let rows = pairs.par_iter().map(|(lock, lease)| self.row(lock, *lease));
-        let rows = rows.inspect(|_| bar.inc(1)).collect();
+        let rows: Vec<LeaseRow> = rows.inspect(|_| bar.inc(1)).collect();
         bar.finish_and_clear();
+        let open = rows
+            .iter()
+            .zip(&pairs)
+            .filter(|(row, _)| [row.tolerates, row.wait].contains(&LeaseTime::NotTested));
+        let open = open.map(|(_, (lock, lease))| Gap::NotMeasured {
+            subject: format!("{} with a lease of {}", lock.name(), span(*lease)),
+        });
         let report = LeaseReport {
+            gaps: ignored::gaps().into_iter().chain(open).collect(),
             rows,
             ..LeaseReport::new(self.seeds, options(registry.deployment()), self.pause)
         };
@@ -102,9 +113,8 @@ impl Lease {
         if let Some(page) = page {
             page.write(|file| file.write_all(html::leases(&report).as_bytes()));
         }
-        output::print(&report.to_text(terminal));
-        let is_open = |row: &LeaseRow| [row.tolerates, row.wait].contains(&LeaseTime::NotTested);
-        Ok(if report.rows.iter().any(is_open) { Exit::Undecided } else { Exit::Fine })
+        output::print(&(report.to_text(terminal) + &gaps::text(&report.gaps, terminal)));
+        Ok(Exit::Fine.unless(&report.gaps))
     }
 
     fn locks(&self) -> Result<Registry, CliError> {

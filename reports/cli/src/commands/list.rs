@@ -3,17 +3,16 @@
 use crate::error::CliError;
 use crate::output;
 use clap::{Args, ValueEnum};
+use locklab_contract::family::{Description, Setting};
+use locklab_contract::goal::Goal;
 use locklab_formats::exit::Exit;
-use locklab_formats::terminal::{Terminal, TextStyle};
-use locklab_protocols::family::{Description, Setting};
-use locklab_protocols::spec::Goal;
-use locklab_scenarios::catalogue;
-use locklab_scenarios::causes::GuaranteeName;
-use locklab_scenarios::program;
 use locklab_scenarios::registry::RegisteredLock;
 use locklab_scenarios::scenario::{COMMON, DURATIONS, DurationBounds, numbers};
-use locklab_scenarios::sim::bounds::NumberBounds;
-use locklab_scenarios::sim::fault::FaultSpec;
+use locklab_scenarios::{catalogue, program};
+use locklab_sim::bounds::NumberBounds;
+use locklab_sim::fault::FaultSpec;
+use locklab_test_report::GuaranteeName;
+use locklab_text::terminal::{Terminal, TextStyle};
 use serde::Serialize;
 
 /// Lists locks, scenarios and other built-in items.
@@ -101,8 +100,8 @@ impl ListKind {
         let listed = |name: &str, about: &str| Listed { name: name.into(), about: about.into() };
         match self {
             Self::Protocols => {
-                let shelf = program::locks();
-                let entries = shelf.entries().iter();
+                let builtin = program::locks();
+                let entries = builtin.entries().iter();
                 entries.map(with_aliases).collect()
             }
             Self::Products => {
@@ -134,7 +133,7 @@ impl ListKind {
 
 fn with_status(product: &RegisteredLock) -> Listed {
     let Listed { name, about } = with_aliases(product);
-    let is_measured = locklab_scenarios::limits::measured::of(&name).is_some();
+    let is_measured = locklab_limits::limits::measured::of(&name).is_some();
     let about = format!("{about} [{}]", if is_measured { "measured" } else { "derived" });
     Listed { name, about }
 }
@@ -149,14 +148,14 @@ fn with_aliases(lock: &RegisteredLock) -> Listed {
 
 /// Returns the settings of one lock, or else those of scenarios and of all locks.
 fn settings(lock: Option<&str>) -> Result<Vec<Listed>, CliError> {
-    let shelf = program::locks();
+    let builtin = program::locks();
     if let Some(lock) = lock {
-        let entry = shelf.entry(lock).map_err(CliError::asked)?;
+        let entry = builtin.entry(lock).map_err(CliError::asked)?;
         let settings = entry.description().settings.iter();
         return Ok(settings.map(|setting| described(setting, &setting.default, "")).collect());
     }
     let locks: Vec<&Description> =
-        shelf.entries().iter().map(|entry| entry.description()).collect();
+        builtin.entries().iter().map(|entry| entry.description()).collect();
     let all = locks.iter().flat_map(|lock| lock.settings.iter());
     let mut keys: Vec<&str> = all.map(|setting| setting.key.as_str()).collect();
     keys.sort_unstable();
@@ -168,11 +167,11 @@ fn settings(lock: Option<&str>) -> Result<Vec<Listed>, CliError> {
 
 /// Describes a numeric key outside `[lock]`.
 fn number(bounds: NumberBounds) -> Listed {
-    let NumberBounds { path, about, least, most } = bounds;
-    let values = match (path.ends_with("percent"), least) {
-        (true, 0) => format!("a percentage from 0 to {most}"),
-        (true, _) => format!("a percentage above 0 and at most {most}"),
-        (false, _) => format!("an integer from {least} to {most}"),
+    let NumberBounds { path, about, min, max } = bounds;
+    let values = match (path.ends_with("percent"), min) {
+        (true, 0) => format!("a percentage from 0 to {max}"),
+        (true, _) => format!("a percentage above 0 and at most {max}"),
+        (false, _) => format!("an integer from {min} to {max}"),
     };
     let about = format!("{about} Values: {values}.");
     Listed { name: path.to_owned(), about }
@@ -180,8 +179,8 @@ fn number(bounds: NumberBounds) -> Listed {
 
 /// Describes a duration key outside `[lock]`.
 fn duration(bounds: DurationBounds) -> Listed {
-    let DurationBounds { path, about, least, most } = bounds;
-    let about = format!("{about} Values: a duration from {least} to {most}.");
+    let DurationBounds { path, about, min, max } = bounds;
+    let about = format!("{about} Values: a duration from {min} to {max}.");
     Listed { name: path.to_owned(), about }
 }
 

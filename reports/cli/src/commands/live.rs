@@ -1,26 +1,31 @@
 //! `locklab live`: runs built-in locks as local processes.
 
+mod tables;
+
 use crate::error::CliError;
+use crate::ignored;
 use crate::options::named;
 use crate::output::{self, Output, note, story_line};
 use crate::stop::on_ctrl_c;
 use clap::{Args, value_parser};
-use locklab_formats::ReplayCommands;
+use locklab_comparison::suite::Comparison;
+use locklab_contract::text::parse_duration;
 use locklab_formats::exit::Exit;
 use locklab_formats::html;
 use locklab_formats::report::{Report, ReportContext, ReportFailure, Seeds};
-use locklab_formats::tables::{complaints, live, once, several};
-use locklab_formats::terminal::{Terminal, TextStyle};
-use locklab_scenarios::catalogue;
-use locklab_scenarios::live::bench::{Cost, measure};
-use locklab_scenarios::live::compared::{Pair, Row, compare, pairs};
-use locklab_scenarios::live::soak::soak;
-use locklab_scenarios::live::{self as host, LiveError, LiveRun, Options, Transport};
-use locklab_scenarios::program;
+use locklab_formats::tables::{complaints, once, several};
+use locklab_live as host;
+use locklab_live::bench::{Cost, measure};
+use locklab_live::compared::{Pair, Row, compare, pairs};
+use locklab_live::mailbox::Transport;
+use locklab_live::soak::soak;
+use locklab_live::{LiveError, LiveRun, Options};
+use locklab_scenarios::judge::Totals;
+use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::sim::text::parse_duration;
 use locklab_scenarios::story::{self, ALL_TIME, StoryLine};
-use locklab_scenarios::suite::Comparison;
+use locklab_scenarios::{catalogue, program};
+use locklab_text::terminal::{Terminal, TextStyle};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -106,28 +111,28 @@ impl Live {
     fn once(&self, options: &Options, terminal: &Terminal) -> Result<Exit, CliError> {
         let mut calls = ReplayCommands::default();
         let protocol = self.protocol.as_deref().unwrap_or_default();
-        let shelf = named::only(protocol)?;
+        let builtin = named::only(protocol)?;
         let scenario = if self.soak {
             if self.lasts.is_some_and(|lasts| lasts > LONGEST_SOAK) {
                 return Err(CliError::Asked("a soak test can last at most one day".to_owned()));
             }
-            let plain = named::checked(self.set(Scenario::default()), &shelf)?;
-            let servers = shelf.build(protocol, &plain).map_err(CliError::asked)?.servers();
+            let plain = named::checked(self.set(Scenario::default()), &builtin)?;
+            let servers = builtin.build(protocol, &plain).map_err(CliError::asked)?.servers();
             self.set(soak(servers, self.lasts.unwrap_or(Duration::from_secs(600)), options.seed))
         } else {
-            let mut scenario = named::scenario(self.called(), &shelf, &mut calls)?;
-            if let (Some(_), [lock]) = (calls.path(&scenario.name), shelf.entries()) {
+            let mut scenario = named::scenario(self.called(), &builtin, &mut calls)?;
+            if let (Some(_), [lock]) = (calls.path(&scenario.name), builtin.entries()) {
                 scenario = scenario.effective_for(lock.description());
             }
             // `--servers` also overrides the scenario's settings for a single lock.
-            for lock in shelf.entries().iter().filter(|_| self.servers.is_some()) {
+            for lock in builtin.entries().iter().filter(|_| self.servers.is_some()) {
                 scenario.lock.unset_everywhere(lock.description().servers_key);
             }
             self.set(scenario)
         };
-        let scenario = named::checked(scenario, &shelf)?;
-        let lock = shelf.build(protocol, &scenario).map_err(CliError::asked)?;
-        let erased = shelf.erased(protocol, &scenario).map_err(CliError::asked)?;
+        let scenario = named::checked(scenario, &builtin)?;
+        let lock = builtin.build(protocol, &scenario).map_err(CliError::asked)?;
+        let erased = builtin.erased(protocol, &scenario).map_err(CliError::asked)?;
         named::meets(&scenario, lock.as_ref())?;
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let page_file = self.html.as_deref().map(Output::at).transpose()?;
@@ -140,18 +145,25 @@ impl Live {
         let scenario = run.as_it_was(&scenario);
         let story = story::excerpt(&run.outcome, ALL_TIME);
         if let Some(page) = page_file {
-            let names = (protocol, scenario.name.as_str());
-            let told = ReportFailure::of(&run.outcome, &story, names, self.command(&calls));
+            let told = ReportFailure::of(
+                &run.outcome,
+                &story,
+                protocol,
+                &scenario.name,
+                self.command(&calls),
+            );
             let text = html::run(&told, "live", &[&scenario.about, &scenario.source], None);
             page.write(|file| file.write_all(text.as_bytes()));
         }
-        let found = Comparison::of_one_run(lock.as_ref(), &scenario, run.outcome.clone());
-        let registry = &shelf;
+        let found =
+            Comparison::of_one_run(lock.as_ref(), &scenario, &Totals::of(run.outcome.clone()));
+        let registry = &builtin;
         let scenarios = std::slice::from_ref(&scenario);
         let seeds = Seeds::all(options.seed, 1);
         let ran = ReportContext { registry, scenarios, seeds, calls: &calls };
-        let report = Report::of(&found, &ran).of_processes(&self.command(&calls));
-        output::print(&self.page((&run, &story), &scenario, &report, terminal));
+        let mut report = Report::of(&found, &ran).of_processes(&self.command(&calls));
+        report.recorded_gaps = ignored::gaps();
+        output::print(&self.page(&run, &story, &scenario, &report, terminal));
         if let Some(json) = json {
             json.write(|file| file.write_all(report.to_json().as_bytes()));
         }
@@ -201,7 +213,8 @@ impl Live {
 
     fn page(
         &self,
-        (run, story): (&LiveRun, &[StoryLine]),
+        run: &LiveRun,
+        story: &[StoryLine],
         scenario: &Scenario,
         report: &Report,
         terminal: &Terminal,
@@ -217,11 +230,11 @@ impl Live {
         }
         if self.soak {
             page += &several(report, terminal);
-            page += &format!("\n{}", live::struck(&run.strikes));
+            page += &format!("\n{}", tables::injected(&run.strikes));
         } else {
-            page += &once(&run.outcome, report, (terminal, !self.quiet));
+            page += &once(&run.outcome, report, terminal, !self.quiet);
         }
-        page.extend(report.measures.iter().map(live::costs));
+        page.extend(report.measures.iter().map(tables::costs));
         for emulated in &run.emulated {
             page += &format!("emulated faults: {emulated}\n");
         }
@@ -256,10 +269,10 @@ impl Live {
         };
         let rows: Vec<Row> = compare(&pairs, usize::from(self.jobs), &options, &told);
         if let Some(markdown) = markdown {
-            let text = live::compared_in_markdown(&rows);
+            let text = tables::compared_in_markdown(&rows);
             markdown.write(|file| file.write_all(text.as_bytes()));
         }
-        output::print(&live::compared(&rows, terminal));
+        output::print(&tables::compared(&rows, terminal));
         let differs = rows.iter().any(|row| !row.differences().is_empty() || row.failed.is_some());
         Ok(if options.stop.load(Ordering::Relaxed) {
             Exit::Stopped
@@ -284,7 +297,7 @@ impl Live {
                 return Ok(Exit::Stopped);
             }
         }
-        output::print(&live::measured(&costs, terminal));
+        output::print(&tables::measured(&costs, terminal));
         Ok(Exit::Fine)
     }
 }

@@ -1,25 +1,25 @@
 //! `locklab load`: measures throughput and acquire latency.
 
-mod released;
 mod system;
 
 use crate::error::CliError;
+use crate::ignored;
 use crate::input::read_text;
 use crate::options::deployment::DeploymentOptions;
 use crate::options::named;
-use crate::options::overrides::OwnNumberOptions;
+use crate::options::overrides::OverrideOptions;
 use crate::output::{self, Output, note, progress};
 use crate::stop::stop_runs_on_ctrl_c;
 use clap::{Args, value_parser};
-use locklab_formats::ReplayCommands;
 use locklab_formats::exit::Exit;
-use locklab_formats::load::{LoadReport, ReportCurve, SCHEMA, table, worse};
-use locklab_formats::report::ReportScenario;
-use locklab_formats::terminal::{Terminal, TextStyle};
-use locklab_scenarios::load::{LoadCurve, LoadPoint, one_of_groups};
+use locklab_formats::load::{LoadReport, ReportCurve, SCHEMA, missing_from, table, upgrade, worse};
+use locklab_formats::report::ScenarioHash;
+use locklab_limits::load::{LoadCurve, LoadPoint, one_of_groups};
+use locklab_scenarios::gap::Gap;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::sim::network::Topology;
+use locklab_sim::network::{Topology, TopologyError};
+use locklab_text::terminal::{Terminal, TextStyle};
 use rayon::prelude::*;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -45,8 +45,8 @@ pub(crate) struct Load {
     /// saturates]
     #[arg(long, value_name = "PER_SECOND", value_parser = value_parser!(u32).range(1..=1_000_000))]
     rate: Vec<u32>,
-    /// Batch disk syncs, and let servers keep working during a sync [default: only for products,
-    /// unless a file says otherwise]
+    /// Batch disk syncs, and let servers keep working during a sync [default: only for locks that run on
+    /// real servers, such as Redis, unless a file says otherwise]
     #[arg(long)]
     group_commit: bool,
     /// Also show per-second results; requires --rate
@@ -77,7 +77,7 @@ pub(crate) struct Load {
     #[command(flatten)]
     deployment: DeploymentOptions,
     #[command(flatten)]
-    numbers: OwnNumberOptions,
+    numbers: OverrideOptions,
 }
 
 /// The parameters of one curve.
@@ -98,13 +98,14 @@ impl Load {
         let mut load = LoadReport {
             schema: SCHEMA.to_owned(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            hash: ReportScenario::of(&scenario, &ReplayCommands::default()).hash,
+            hash: ScenarioHash::of(&scenario),
             scenario: scenario.name.clone(),
             rates: self.rate.clone(),
             first_seed: self.first_seed,
             seeds: self.seeds,
             missing: None,
             curves: Vec::new(),
+            gaps: Vec::new(),
         };
         let baseline =
             self.baseline.as_deref().map(|path| baseline(path, &load, &scenario)).transpose()?;
@@ -118,24 +119,26 @@ impl Load {
         }
         load.missing = (missing > 0).then_some(missing);
         load.curves = curves;
+        load.gaps = self.gaps(&load, &registry);
+        load.gaps.extend(
+            baseline.iter().flat_map(|earlier| missing_from(earlier, &load)).collect::<Vec<_>>(),
+        );
         if let Some(json) = json {
             json.write(|file| file.write_all(load.to_json().as_bytes()));
         }
         let assumptions = self.assumptions(&scenario, &registry);
         if let Some(html) = html {
-            let page = locklab_formats::html::load_with_assumptions(&load, &assumptions);
+            let page = locklab_formats::html::load(&load, &assumptions);
             html.write(|file| file.write_all(page.as_bytes()));
         }
         let mut page = format!("{}\n{}\n", table(&load, terminal), terminal.wrap(&assumptions, 0));
         let mut exit = if missing > 0 { Exit::Stopped } else { Exit::Fine };
-        let is_open = load.curves.iter().any(|curve| curve.points.iter().all(|point| point.is_cut));
-        exit = exit.max(if is_open { Exit::Undecided } else { Exit::Fine });
         if let (Some(earlier), 0) = (baseline, missing) {
             let changes = worse(&earlier, &load);
             for change in &changes {
                 page += &terminal.paint(TextStyle::Bad, &format!("\nWORSE: {change}"));
             }
-            page += if changes.is_empty() && !is_open {
+            page += if changes.is_empty() && load.gaps.is_empty() {
                 "\nNo regressions compared with the baseline.\n"
             } else {
                 "\n"
@@ -143,7 +146,21 @@ impl Load {
             exit = exit.max(if changes.is_empty() { Exit::Fine } else { Exit::Broken });
         }
         output::print(&page);
-        Ok(exit)
+        Ok(exit.unless(&load.gaps))
+    }
+
+    /// Returns what was asked for, and is not among the curves.
+    fn gaps(&self, load: &LoadReport, registry: &Registry) -> Vec<Gap> {
+        let mut gaps = ignored::gaps();
+        gaps.extend(load.missing.map(|curves| Gap::MissingCurves { curves }));
+        let open = load.curves.iter().filter(|curve| !curve.is_measured());
+        gaps.extend(open.map(|curve| Gap::NotMeasured { subject: curve.title() }));
+        if load.missing.is_none() && !self.protocols.is_empty() {
+            let names = registry.names().into_iter();
+            let idle = names.filter(|name| load.curves.iter().all(|it| it.protocol != *name));
+            gaps.extend(idle.map(|name| Gap::NotRun { name: name.to_owned() }));
+        }
+        gaps
     }
 
     /// Returns each combination of `--clients-in` and `--groups`.
@@ -164,7 +181,7 @@ impl Load {
         }
         let situations = places.iter().flat_map(|(place, scenario)| {
             numbers.iter().map(|groups| {
-                let scenario = one_of_groups(scenario, *groups).map_err(CliError::Asked)?;
+                let scenario = one_of_groups(scenario, *groups).map_err(CliError::asked)?;
                 Ok(Situation { place: *place, groups: *groups, scenario })
             })
         });
@@ -182,7 +199,7 @@ impl Load {
         let there = self.deployment.clients_in.iter().map(|place| {
             let topology = topology(scenario, place).and_then(|all| all.with_clients_in(place));
             let mut there = scenario.clone();
-            let mut topology = topology.map_err(CliError::Asked)?;
+            let mut topology = topology.map_err(CliError::asked)?;
             if self.scenario.is_none() && self.deployment.system.is_none() {
                 // Keep the storage next to the clients, so that only the lock's latency is
                 // measured.
@@ -269,7 +286,7 @@ impl Load {
 }
 
 /// Returns the topology of a scenario, or else the known one that has this place.
-fn topology(scenario: &Scenario, place: &str) -> Result<Topology, String> {
+fn topology(scenario: &Scenario, place: &str) -> Result<Topology, TopologyError> {
     scenario.network.topology.clone().map_or_else(|| Topology::with_place(place), Ok)
 }
 
@@ -277,8 +294,8 @@ fn topology(scenario: &Scenario, place: &str) -> Result<Topology, String> {
 fn baseline(path: &Path, now: &LoadReport, scenario: &Scenario) -> Result<LoadReport, CliError> {
     let unfit = |why| CliError::unfit("a load report", path, &why);
     let mut earlier = LoadReport::from_json(&read_text(path)?).map_err(unfit)?;
-    if released::hash(scenario).is_some_and(|hash| hash == earlier.hash) {
-        earlier.hash.clone_from(&now.hash);
+    if let Some(warning) = upgrade::adopt_hash(&mut earlier, scenario) {
+        output::tell(&warning);
     }
     let other = |why| CliError::unfit("a comparable baseline", path, &why);
     now.is_comparable(&earlier).map_err(other)?;

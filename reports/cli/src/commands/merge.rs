@@ -11,10 +11,10 @@ use crate::output::{self, Format, Output, note};
 use crate::stop::end_on_ctrl_c;
 use clap::{Args, value_parser};
 use locklab_formats::exit::Exit;
-use locklab_formats::outcomes::SearchedReport;
+use locklab_formats::merge::{ReportPart, has_comparable_hashes, merge};
 use locklab_formats::summary::{self, Summary};
-use locklab_formats::terminal::{Terminal, many};
-use locklab_formats::visible::{visible_path, visible_record};
+use locklab_text::terminal::{Terminal, many};
+use locklab_text::visible::{visible_path, visible_record};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
@@ -59,7 +59,7 @@ impl Merge {
         let first = first.map_or("", |(_, text)| text);
         let schema = file_kinds::schema_of(first.as_bytes());
         #[cfg(unix)]
-        if schema.as_deref() == Some(locklab_scenarios::test_report::SCHEMA) {
+        if crate::input::saved_test::is_one(first) {
             if self.min_seed.is_some() {
                 return Err(CliError::asked(
                     "`--min-seed` does not apply to reports of `test`\n  help: remove the option",
@@ -121,20 +121,26 @@ impl Merge {
         let parse = |part: Part<'_>| {
             let (path, text) = part?;
             let shard = parse_report(path, &text)?;
-            if shard.report.is_of_processes() {
+            if shard.is_of_processes() {
                 let why = "it was recorded with real processes, so its runs are not reproducible";
                 return Err(CliError::unfit("a simulator report", path, &why));
             }
-            self.check_seed(path, shard.report.seeds.first)?;
+            self.check_seed(path, shard.seeds.first)?;
             Ok((visible_path(path), shard))
         };
-        let shards = parts.map(parse).collect::<Result<_, CliError>>()?;
-        let merged = SearchedReport::merge(shards).map_err(CliError::asked)?;
-        json.write(|file| file.write_all(merged.to_json().as_bytes()));
-        outputs.write(&merged.report, merged.searches.as_ref(), &[]);
-        note(self.quiet, &format!("merged {} shards", self.parts.len()));
+        let shards: Vec<ReportPart> = parts.map(parse).collect::<Result<_, CliError>>()?;
+        let is_verified = shards.windows(2).all(|it| has_comparable_hashes(&it[0].1, &it[1].1));
+        let merged = merge(shards).map_err(CliError::asked)?;
+        if !is_verified {
+            output::tell(
+                "warning: the shards are from different releases, so their scenarios are matched by name",
+            );
+        }
+        let is_written = json.write(|file| file.write_all(merged.to_json().as_bytes()));
+        outputs.write(&merged, &[]);
+        note(self.quiet || !is_written, &format!("merged {} shards", self.parts.len()));
         output::print(&Format::Table.render(&merged, terminal));
-        Ok(Exit::of(&merged.report))
+        Ok(Exit::of(&merged))
     }
 
     fn merge_searches<'a>(
@@ -153,9 +159,9 @@ impl Merge {
         };
         let summaries = parts.map(parse).collect::<Result<_, CliError>>()?;
         let whole = summary::merge(summaries).map_err(CliError::asked)?;
-        json.write(|file| file.write_all(whole.to_json().as_bytes()));
+        let is_written = json.write(|file| file.write_all(whole.to_json().as_bytes()));
         outputs.write_search(&whole);
-        note(self.quiet, &format!("merged {} shards", self.parts.len()));
+        note(self.quiet || !is_written, &format!("merged {} shards", self.parts.len()));
         let whole = &*visible_record(&whole);
         let findings = whole.findings.iter().map(|finding| finding.sentence(whole.runs) + "\n");
         output::print(&(findings.collect::<String>() + &whole.conclusion(terminal)));

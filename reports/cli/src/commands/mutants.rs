@@ -6,19 +6,18 @@ use crate::error::CliError;
 use crate::output::{self, Output, note, progress};
 use crate::stop::on_ctrl_c;
 use clap::{Args, value_parser};
+use locklab_contract::model::ModelSize;
+use locklab_contract::text::parse_duration;
 use locklab_formats::exit::Exit;
-use locklab_formats::terminal::Terminal;
 use locklab_models::model_checks;
-use locklab_mutation_testing::build_folder::BuildFolder;
-use locklab_mutation_testing::kept;
+use locklab_mutation_testing::build_directory::BuildDirectory;
 use locklab_mutation_testing::patch::{self, Mutant};
 use locklab_mutation_testing::record::{self, Bug};
 use locklab_mutation_testing::score::Score;
-use locklab_mutation_testing::tree;
 use locklab_mutation_testing::trial::{ALL_SEEDS, TrialTask};
-use locklab_protocols::model::ModelSize;
+use locklab_mutation_testing::{kept, tree};
 use locklab_scenarios::program;
-use locklab_scenarios::sim::text::parse_duration;
+use locklab_text::terminal::Terminal;
 use rows::Rows;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -94,8 +93,8 @@ impl Mutants {
             output::print(&lines.collect::<String>());
             return Ok(Exit::Fine);
         }
-        let json = self.json.as_deref().map(Output::anew).transpose()?;
-        let file = self.record.as_deref().map(Output::anew).transpose()?;
+        let json = self.json.as_deref().map(Output::updating).transpose()?;
+        let file = self.record.as_deref().map(Output::updating).transpose()?;
         let bugs: Vec<Bug> = match file {
             Some(_) => record::bugs(&self.tree).map_err(CliError::asked)?,
             None => Vec::new(),
@@ -147,15 +146,16 @@ impl Mutants {
         json: Option<&Output>,
         stop: &AtomicBool,
     ) -> Result<(Score, Option<String>), CliError> {
-        let build_folder = BuildFolder::of(&self.tree).map_err(CliError::asked)?;
+        let build_directory = BuildDirectory::of(&self.tree).map_err(CliError::asked)?;
         // Build all mutants, so that a later command with another selection reuses the programs.
         let all: Vec<&Mutant> = all.iter().collect();
-        let mut batches = tree::batches(build_folder.tree(), &all).map_err(CliError::asked)?;
+        let mut batches = tree::batches(build_directory.tree(), &all).map_err(CliError::asked)?;
         let is_chosen = |id: &String| chosen.iter().any(|mutant| mutant.id == *id);
         batches.retain(|batch| batch.ids.iter().any(is_chosen));
         let written: Vec<&Path> =
             [&self.json, &self.record].into_iter().flatten().map(PathBuf::as_path).collect();
-        let source = tree::source_hash(build_folder.tree(), &written).map_err(CliError::asked)?;
+        let source =
+            tree::source_hash(build_directory.tree(), &written).map_err(CliError::asked)?;
         let mut jobs = self.jobs_of(chosen, &batches, source);
         let mut score = Score::of(Vec::new(), Vec::new(), jobs.len());
         let file = self.json.as_deref().filter(|path| kept::can_be_kept(path));
@@ -176,19 +176,19 @@ impl Mutants {
         let mut unbuilt = None;
         for (built, place) in needed.iter().enumerate() {
             bar.set_message(format!("building {} of {}", built + 1, needed.len()));
-            match build_folder.build(&batches[*place]) {
+            match build_directory.build(&batches[*place]) {
                 Ok(program) => drop(programs.insert(*place, program)),
                 Err(_) if stop.load(Ordering::Relaxed) => break,
                 // The other batches can still be tested.
                 Err(wrong) => {
-                    unbuilt.get_or_insert(wrong);
+                    unbuilt.get_or_insert(wrong.to_string());
                 }
             }
             bar.inc(1);
         }
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let threads = self.jobs.map_or(cores, usize::from);
-        rows.make(&jobs, threads, &programs, (&bar, stop));
+        rows.make(&jobs, threads, &programs, &bar, stop);
         bar.finish_and_clear();
         let (score, impossible) = rows.finish();
         Ok((score, unbuilt.or(impossible)))
@@ -216,7 +216,7 @@ impl Mutants {
             models.extend(of_it.iter().cloned());
             let holds = |batch: &tree::Batch| batch.ids.contains(&mutant.id);
             let batch = batches.iter().position(holds).unwrap_or_default();
-            let task = self.task((&mutant.protocols, of_it), &mutant.known);
+            let task = self.task(&mutant.protocols, of_it, &mutant.known);
             let key = kept::key(source, Some(&mutant.id), &task);
             jobs.push(Job { mutant: Some(mutant), name: mutant.id.clone(), task, key, batch });
         }
@@ -224,7 +224,7 @@ impl Mutants {
             let of = |names: &BTreeSet<String>| names.get(name).cloned().into_iter().collect();
             let lock: Vec<String> = of(&locks);
             let model: Vec<String> = of(&models);
-            let task = self.task((&lock, model), &[]);
+            let task = self.task(&lock, model, &[]);
             let key = kept::key(source, None, &task);
             jobs.push(Job { mutant: None, name: name.clone(), task, key, batch: 0 });
         }
@@ -232,14 +232,14 @@ impl Mutants {
         jobs
     }
 
-    fn task(&self, (protocols, models): (&[String], Vec<String>), known: &[String]) -> TrialTask {
+    fn task(&self, protocols: &[String], models: Vec<String>, known: &[String]) -> TrialTask {
         TrialTask {
             protocols: protocols.to_vec(),
             models,
             known: known.to_vec(),
             seeds: self.seeds,
             searches: self.searches,
-            runs: self.runs.unwrap_or_else(|| usual_runs(protocols)),
+            runs: self.runs.unwrap_or_else(|| default_runs(protocols)),
             states: self.thousand_states as usize * 1000,
             seconds: self.time_limit.as_secs().max(1),
             mebibytes: self.memory_limit,
@@ -251,10 +251,10 @@ impl Mutants {
 const RUNS_A_TURN: u64 = 75;
 
 /// Returns the number of runs that take a few seconds with the slowest of these locks.
-fn usual_runs(protocols: &[String]) -> u64 {
-    let shelf = program::locks();
+fn default_runs(protocols: &[String]) -> u64 {
+    let builtin = program::locks();
     let turns =
-        protocols.iter().filter_map(|name| Some(shelf.entry(name).ok()?.description().turns));
+        protocols.iter().filter_map(|name| Some(builtin.entry(name).ok()?.description().turns));
     turns.min().unwrap_or(1) as u64 * RUNS_A_TURN
 }
 
@@ -265,10 +265,10 @@ mod tests {
     #[test]
     fn slower_locks_get_fewer_search_runs() {
         for entry in program::locks().entries() {
-            let runs = usual_runs(&[entry.name().to_owned()]);
+            let runs = default_runs(&[entry.name().to_owned()]);
             assert_eq!(runs, entry.description().turns as u64 * RUNS_A_TURN, "{}", entry.name());
         }
         let both = ["ttl", "raft"].map(str::to_owned);
-        assert_eq!(usual_runs(&both), usual_runs(&both[1..]), "the slower one decides");
+        assert_eq!(default_runs(&both), default_runs(&both[1..]), "the slower one decides");
     }
 }

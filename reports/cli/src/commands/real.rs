@@ -1,6 +1,5 @@
 //! `locklab real`: tests third-party lock libraries.
 
-mod against_model;
 mod list;
 mod results;
 
@@ -13,15 +12,15 @@ use crate::output::report_files::OutputFiles;
 use crate::output::{self, Output, note};
 use crate::stop::on_ctrl_c;
 use clap::{Args, value_parser};
-use locklab_formats::ReplayCommands;
+use locklab_contract::text::parse_duration;
 use locklab_formats::exit::Exit;
-use locklab_formats::terminal::Terminal;
+use locklab_real as host;
+use locklab_real::series::{MadeRun, RealTask, run_all};
+use locklab_real::{Adapter, RealOptions, Recipe, Site, scaled};
 use locklab_scenarios::program;
-use locklab_scenarios::real::against_model::ServerProduct;
-use locklab_scenarios::real::series::{MadeRun, RealTask, run_all};
-use locklab_scenarios::real::{self as host, Adapter, RealOptions, Recipe, Site, scaled};
+use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::{LEASE, Scenario, place_of_setting};
-use locklab_scenarios::sim::text::parse_duration;
+use locklab_text::terminal::Terminal;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -34,7 +33,7 @@ const OTHER_SERVER_SCENARIOS: [&str; 3] = ["calm", "leader-gone", "leader-gone-u
 #[derive(Args, Debug)]
 pub(crate) struct Real {
     /// A shipped adapter (see `--list`), or the path to an adapter directory or executable
-    #[arg(required_unless_present_any = ["all", "list", "against_model"])]
+    #[arg(required_unless_present_any = ["all", "list"])]
     adapter: Option<String>,
     /// Server configuration: a built-in name (see `--list`) or a path [default: the
     /// first that the adapter lists]
@@ -64,16 +63,6 @@ pub(crate) struct Real {
     /// List adapters and servers, and show which are installed
     #[arg(long, conflicts_with_all = ["adapter", "server", "all"])]
     list: bool,
-    /// Send the same random operations to the real SERVER and to Locklab's built-in model of it, and
-    /// compare their responses. To compare a whole library with its profile, use `validate`
-    #[arg(long, value_name = "SERVER", value_parser = against_model::products(), conflicts_with_all = ["adapter", "server", "all", "list"])]
-    against_model: Option<ServerProduct>,
-    /// Number of random runs for --against-model
-    #[arg(long, value_name = "N", default_value_t = 1000, requires = "against_model")]
-    runs: u64,
-    /// Index of the first random run for --against-model
-    #[arg(long, value_name = "K", default_value_t = 1, requires = "against_model")]
-    first_run: u64,
     /// Number of parallel runs
     #[arg(long, value_name = "N", default_value_t = 2, value_parser = value_parser!(u16).range(1..=64))]
     jobs: u16,
@@ -96,12 +85,6 @@ impl Real {
         if self.list {
             output::print(&list::listed(&site, terminal));
             return Ok(Exit::Fine);
-        }
-        let drawn = (self.first_run, self.runs);
-        match self.against_model {
-            Some(ServerProduct::Redis) => return against_model::redis(&site, drawn, self.quiet),
-            Some(product) => return against_model::sessions(&site, product, drawn, self.quiet),
-            None => {}
         }
         let stop = Arc::new(AtomicBool::new(false));
         let options = RealOptions { traces: true, options: self.options.to_map(), stop };
@@ -134,7 +117,7 @@ impl Real {
             json.write(|file| file.write_all(results.report.to_json().as_bytes()));
         }
         if outputs.wants().0 {
-            outputs.write(&results.report, None, &results.failed);
+            outputs.write(&results.report, &results.failed);
         }
         output::print(&results.page(terminal, self.quiet));
         let exit = if options.stop.load(Ordering::Relaxed) { Exit::Stopped } else { Exit::Fine };

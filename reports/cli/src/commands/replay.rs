@@ -5,11 +5,11 @@ use crate::options::named;
 use crate::options::replay::ReplayOptions;
 use crate::output;
 use crate::stop::end_on_ctrl_c;
+use locklab_core::spec::Verdict;
 use locklab_formats::exit::Exit;
-use locklab_formats::visible::visible;
-use locklab_protocols::spec::Verdict;
-use locklab_scenarios::artifact::{self, Artifact};
+use locklab_scenarios::artifact::Artifact;
 use locklab_scenarios::recorded_run::RecordedRun;
+use locklab_text::visible::visible;
 
 pub(super) fn run(options: &ReplayOptions) -> Result<Exit, CliError> {
     end_on_ctrl_c()?;
@@ -18,8 +18,8 @@ pub(super) fn run(options: &ReplayOptions) -> Result<Exit, CliError> {
         return Ok(exit);
     }
     options.reject_variables()?;
-    let shelf = options.library.for_artifact(&options.folder)?;
-    let known = shelf.known().within(options.run_budget.budget());
+    let builtin = options.library.for_artifact(&options.folder)?;
+    let known = builtin.known().within(options.run_budget.budget());
     let artifact = Artifact::load(&options.folder, &known).map_err(CliError::asked)?;
     if options.time.is_some() || options.runs.is_some() {
         return Err(CliError::asked(
@@ -27,18 +27,19 @@ pub(super) fn run(options: &ReplayOptions) -> Result<Exit, CliError> {
         ));
     }
     let finding = &artifact.finding;
-    let entry = shelf.entry(&finding.protocol).map_err(CliError::asked)?;
+    let entry = builtin.entry(&finding.protocol).map_err(CliError::asked)?;
     let file = options.folder.join("scenario.toml");
-    named::warn_of_lacked_settings((&file, &artifact.scenario), [entry]);
+    // The recorded run ignored these settings too, so they are no gap in its replay.
+    named::warn_of_lacked_settings(&file, &artifact.scenario, [entry]);
     let run = artifact.recorded(entry);
     let mut page = String::new();
     if !options.quiet {
-        page = format!("{}\n", artifact::story(&run));
+        page = format!("{}\n", locklab_scenarios::story::text(&run));
     }
     let outcome = run.outcome();
     let name = format!("{}: {}", finding.protocol, finding.guarantee);
     let (told, exit) = match outcome.verdicts.get(&finding.guarantee) {
-        Some(Verdict::Broken { at, reason }) => {
+        Some(Verdict::Broken { at, reason, .. }) => {
             (format!("{name} is still violated at {at}: {reason}"), Exit::Broken)
         }
         Some(Verdict::Held) => (format!("{name} now holds"), Exit::Fine),

@@ -4,12 +4,13 @@ use crate::error::CliError;
 use crate::input::{parse_report, read_text, saved_test};
 use crate::options::join::Join;
 use crate::output::report_files::OutputFiles;
-use crate::output::{self, Format, Output, note};
+use crate::output::{self, Format, Output};
 use crate::stop::end_on_ctrl_c;
 use clap::Args;
 use locklab_formats::exit::Exit;
-use locklab_formats::terminal::Terminal;
-use locklab_formats::{markdown, test_report};
+use locklab_formats::markdown;
+use locklab_text::terminal::Terminal;
+use locklab_text::test_report;
 use std::path::PathBuf;
 
 /// Shows a saved report.
@@ -35,11 +36,10 @@ impl Report {
         end_on_ctrl_c()?;
         let text = read_text(&self.report)?;
         if saved_test::is_one(&text) {
-            return self.show_test(text, terminal);
+            return self.show_test(&text, terminal);
         }
-        let mut saved = parse_report(&self.report, &text)?;
-        self.join.to(&mut saved.report, false)?;
-        let report = &saved.report;
+        let mut report = parse_report(&self.report, &text)?;
+        self.join.to(&mut report, false)?;
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let open = self.outputs.open()?;
         let (_, wants_page) = open.wants();
@@ -53,27 +53,19 @@ impl Report {
             ));
         }
         if let Some(json) = json {
-            let text = saved.to_json();
+            let text = report.to_json();
             json.write(|file| file.write_all(text.as_bytes()));
         }
-        open.write(report, saved.searches.as_ref(), &[]);
-        output::print(&self.format.render(&saved, terminal));
-        if let Some(shard) = &report.shard {
-            note(
-                false,
-                &format!(
-                    "this is only shard {} of {}; use `merge` to combine all shards",
-                    shard.number, shard.of
-                ),
-            );
-        }
-        Ok(Exit::of(report).max(report.model_exit()))
+        open.write(&report, &[]);
+        output::print(&self.format.render(&report, terminal));
+        Ok(Exit::of(&report).max(report.model_exit()))
     }
 
     /// Shows the report of `locklab test` in this JSON text.
-    fn show_test(&self, json: String, terminal: &Terminal) -> Result<Exit, CliError> {
+    fn show_test(&self, text: &str, terminal: &Terminal) -> Result<Exit, CliError> {
         self.join.reject_for_test()?;
-        let report = saved_test::parse(&self.report, &json)?;
+        let report = saved_test::parse(&self.report, text)?;
+        let json = report.to_json();
         let copy = self.json.as_deref().map(Output::at).transpose()?;
         self.outputs.open()?.write_test(&report);
         if let Some(copy) = copy {
@@ -90,6 +82,6 @@ impl Report {
         if present < all {
             output::tell(&format!("this is only {present} of {all} shards; `merge` combines them"));
         }
-        Ok(test_report::exit(&report))
+        Ok(locklab_formats::test_report::exit(&report))
     }
 }

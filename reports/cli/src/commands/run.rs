@@ -4,11 +4,12 @@ mod cell;
 mod printed_story;
 
 use crate::error::CliError;
+use crate::ignored;
 use crate::options::deployment::{self, DeploymentOptions};
 use crate::options::jobs::Jobs;
 use crate::options::named;
 use crate::options::named::library::LibraryOptions;
-use crate::options::overrides::{OwnNumberOptions, fits_locks};
+use crate::options::overrides::{OverrideOptions, fits_locks};
 use crate::options::require::Require;
 use crate::options::run_budget::BudgetOptions;
 use crate::output::{self, Output, heading, note};
@@ -16,23 +17,24 @@ use crate::runs::run_all;
 use crate::stop::stop_runs_on_ctrl_c;
 use clap::builder::PossibleValuesParser;
 use clap::{Args, value_parser};
-use locklab_formats::ReplayCommands;
+use locklab_comparison::suite::Comparison;
+use locklab_contract::contract::{Fencing, Guarantee};
+use locklab_contract::text::parse_duration;
+use locklab_contract::time::Time;
 use locklab_formats::exit::Exit;
 use locklab_formats::html;
 use locklab_formats::report::{Report, ReportContext, ReportFailure, ReportVerdict, Seeds};
 use locklab_formats::tables::{complaints, once, progress, several};
-use locklab_formats::terminal::Terminal;
-use locklab_protocols::contract::{Fencing, Guarantee};
-use locklab_protocols::time::Time;
 use locklab_scenarios::any_lock::AnyLock;
+use locklab_scenarios::judge::Totals;
 use locklab_scenarios::promise::violated_assumption;
 use locklab_scenarios::recorded_run::{RecordedRun, RepeatableRun};
 use locklab_scenarios::registry::Registry;
+use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::sim::text::parse_duration;
 use locklab_scenarios::story::{self, ALL_TIME, StoryLine};
-use locklab_scenarios::suite::Comparison;
 use locklab_scenarios::trace;
+use locklab_text::terminal::Terminal;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -96,7 +98,7 @@ pub(crate) struct Run {
     #[command(flatten)]
     deployment: DeploymentOptions,
     #[command(flatten)]
-    numbers: OwnNumberOptions,
+    numbers: OverrideOptions,
 }
 
 fn guarantees() -> PossibleValuesParser {
@@ -139,7 +141,8 @@ impl Pair<'_> {
         let scenarios = std::slice::from_ref(self.scenario);
         let registry = self.registry;
         let calls = self.calls;
-        Report::of(found, &ReportContext { registry, scenarios, seeds, calls })
+        let report = Report::of(found, &ReportContext { registry, scenarios, seeds, calls });
+        Report { recorded_gaps: ignored::gaps(), ..report }
     }
 }
 
@@ -253,10 +256,9 @@ impl Run {
         let story = self.story(&run, pair, files.html.is_some());
         if let Some(html) = files.html.as_ref().filter(|_| !is_stopped()) {
             let replay = calls.replay(&scenario.name, pair.name, seed);
-            let names = (pair.name, scenario.name.as_str());
-            let told = ReportFailure::of(&run, &story, names, replay);
+            let told = ReportFailure::of(&run, &story, pair.name, &scenario.name, replay);
             let which = format!("seed {seed}");
-            let other = Self::with_other_fence(pair, seed, names);
+            let other = Self::with_other_fence(pair, seed);
             let beside = other.as_ref().map(|other| match scenario.fencing {
                 Fencing::None => [(UNFENCED, &told), (FENCED, other)],
                 Fencing::Writes | Fencing::ReadsAndWrites => [(FENCED, &told), (UNFENCED, other)],
@@ -265,7 +267,8 @@ impl Run {
             html.write_unless(&is_stopped, |file| file.write_all(text.as_bytes()));
         }
         let outcome = run.outcome();
-        let found = Comparison::of_one_run(*lock, scenario, outcome.clone());
+        let totals = Totals::examined(*lock, scenario, outcome.clone());
+        let found = Comparison::of_one_run(*lock, scenario, &totals);
         let report = pair.report(&found, Seeds::all(seed, 1));
         files.write_json(&report);
         if is_stopped() {
@@ -273,7 +276,7 @@ impl Run {
         } else {
             self.print_story(&run, &story, pair, terminal);
         }
-        let mut verdicts = once(outcome, &report, (terminal, !self.quiet));
+        let mut verdicts = once(outcome, &report, terminal, !self.quiet);
         if named::library::is_library(pair.name) {
             let broken = outcome.verdicts.iter().filter(|(_, verdict)| verdict.is_broken());
             for (&guarantee, _) in broken {
@@ -284,7 +287,10 @@ impl Run {
         }
         verdicts += &complaints(&report, terminal);
         let exit = Exit::of_one_run(&report);
-        if exit == Exit::Undecided && outcome.bites.iter().all(|effect| effect.count > 0) {
+        if exit == Exit::Undecided
+            && report.recorded_gaps.is_empty()
+            && outcome.hits.iter().all(|effect| effect.count > 0)
+        {
             verdicts += "This run is inconclusive (exit code 3). Another seed may give a clear result; try `--seeds 20`.\n";
         }
         output::print(&verdicts);
@@ -292,11 +298,8 @@ impl Run {
     }
 
     /// Repeats the run with fencing switched on or off; `None` if the lock issues no tokens.
-    fn with_other_fence(
-        pair: &Pair<'_>,
-        seed: u64,
-        (protocol, name): (&str, &str),
-    ) -> Option<ReportFailure> {
+    fn with_other_fence(pair: &Pair<'_>, seed: u64) -> Option<ReportFailure> {
+        let (protocol, name) = (pair.name, pair.scenario.name.as_str());
         let fencing = match pair.scenario.fencing {
             Fencing::None => Fencing::ReadsAndWrites,
             Fencing::Writes | Fencing::ReadsAndWrites => Fencing::None,
@@ -306,7 +309,7 @@ impl Run {
         has_tokens.then(|| {
             let run = RepeatableRun::new(|record| pair.lock.run(&other, seed, record));
             let story = story::excerpt(&run, pair.within.clone());
-            ReportFailure::of(&run, &story, (protocol, name), String::new())
+            ReportFailure::of(&run, &story, protocol, name, String::new())
         })
     }
 

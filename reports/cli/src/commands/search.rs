@@ -8,6 +8,7 @@ use crate::options::jobs::Jobs;
 use crate::options::named::library::{self, LibraryOptions};
 use crate::options::overrides::fits_lease;
 use crate::options::run_budget::BudgetOptions;
+use crate::output::FindingDirectory;
 use crate::output::{self, Output, note, progress};
 use crate::stop::{runs_are_made, stop_runs_on_ctrl_c};
 use clap::{Args, value_parser};
@@ -15,16 +16,17 @@ use indicatif::ProgressBar;
 use locklab_formats::exit::Exit;
 use locklab_formats::merge::Shard;
 use locklab_formats::summary::{CorpusRow, GoneRow, Summary};
-use locklab_formats::terminal::{Terminal, many};
-use locklab_formats::visible::visible;
 use locklab_scenarios::artifact::{Artifact, FailureRate, ReplayExpectation};
+use locklab_scenarios::gap::Gap;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::KnownLocks;
 use locklab_scenarios::search::{
     self, BrokenPromise, Corpus, CorpusPlan, SearchFindings, SearchTask, chance_still_there,
 };
-use locklab_scenarios::shrink::{self, ChanceSource, shrink};
-use locklab_scenarios::sim::Recording;
+use locklab_scenarios::shrink::{self, RngSource, shrink};
+use locklab_sim::Recording;
+use locklab_text::terminal::{Terminal, many};
+use locklab_text::visible::visible;
 use std::ffi::OsStr;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
@@ -33,7 +35,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 /// The default duration of a search.
-const USUAL_TIME: Duration = Duration::from_secs(60);
+const DEFAULT_TIME: Duration = Duration::from_secs(60);
 
 /// Searches random scenarios for violations of promised guarantees.
 #[derive(Args, Debug)]
@@ -47,7 +49,7 @@ pub(crate) struct Search {
     #[command(flatten)]
     library: LibraryOptions,
     /// How long to search, such as `60s` or `1h` [default: 60s]
-    #[arg(long, value_name = "TIME", value_parser = locklab_scenarios::sim::text::parse_duration, conflicts_with = "runs")]
+    #[arg(long, value_name = "TIME", value_parser = locklab_contract::text::parse_duration, conflicts_with = "runs")]
     time: Option<Duration>,
     /// Total number of runs, across all locks
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..))]
@@ -106,7 +108,8 @@ struct Searched {
 
 /// The directory of a finding, and whether the violation also occurs without faults.
 struct Saved {
-    folder: PathBuf,
+    /// `None` if it could not be written.
+    folder: Option<PathBuf>,
     without_faults: bool,
 }
 
@@ -149,19 +152,20 @@ impl Search {
             None => gone(&self.out, &found, &saved),
         };
         let searched = Searched { found, saved, corpus, gone };
-        let summary = self.summary(&searched);
+        let mut summary = self.summary(&searched);
+        let stopped = stop.load(Ordering::Relaxed);
+        summary
+            .recorded_gaps
+            .extend(stopped.then_some(Gap::InterruptedSearch { runs: summary.runs }));
         if let Some(json) = json {
             let text = summary.to_json();
             json.write(|file| file.write_all(text.as_bytes()));
         }
-        let stopped = stop.load(Ordering::Relaxed);
-        let asked = self.runs.filter(|_| stopped).map(|_| self.share().1);
         if let Some(html) = html {
-            let note = page::partial(&searched.found, (stopped, asked));
-            let text = locklab_formats::html::search(&summary, note.as_deref());
+            let text = locklab_formats::html::search(&summary);
             html.write(|file| file.write_all(text.as_bytes()));
         }
-        output::print(&page::page(&searched, &summary, (stopped, asked), terminal));
+        output::print(&page::page(&searched, &summary, terminal));
         Ok(match summary.exit() {
             Exit::Broken => Exit::Broken,
             _ if stopped => Exit::Stopped,
@@ -177,7 +181,7 @@ impl Search {
         stop: &AtomicBool,
     ) -> Result<(SearchFindings, Option<(usize, usize)>), CliError> {
         let enough = Arc::new(AtomicBool::new(false));
-        if let Some(time) = self.time.or(self.runs.is_none().then_some(USUAL_TIME)) {
+        if let Some(time) = self.time.or(self.runs.is_none().then_some(DEFAULT_TIME)) {
             let enough = Arc::clone(&enough);
             std::thread::spawn(move || {
                 std::thread::sleep(time);
@@ -245,50 +249,44 @@ impl Search {
     ) -> Result<Vec<Saved>, CliError> {
         let mut all: Vec<Saved> = Vec::new();
         for finding in &found.findings {
-            let mut folder = self.out.join(format!("{}-{}", finding.protocol, finding.guarantee));
-            if all.iter().any(|saved| saved.folder == folder) {
-                let name = format!("{}-{}-{}", finding.protocol, finding.guarantee, finding.seed);
-                folder = self.out.join(&name);
-                // Runs that continue the same run share its seed.
-                if all.iter().any(|saved| saved.folder == folder) {
-                    folder = self.out.join(format!("{name}-{}", finding.run));
-                }
-            }
+            let first = self.out.join(format!("{}-{}", finding.protocol, finding.guarantee));
+            let taken = Vec::from_iter(all.iter().filter_map(|saved| saved.folder.clone()));
+            let directory = FindingDirectory::choose(&first, vec![finding.shape.clone()], &taken);
             let runs = found.coverage.runs.get(&finding.protocol).copied().unwrap_or_default();
-            let without_faults = self.save(registry, finding, runs, &folder, stop)?;
-            if !self.no_shrink && !stop.load(Ordering::Relaxed) {
-                note(self.quiet, &format!("shrunk {}", folder.display()));
+            let saved = self.save(registry, finding, runs, &directory, stop)?;
+            if saved.folder.is_some() && !self.no_shrink && !stop.load(Ordering::Relaxed) {
+                note(self.quiet, &format!("shrunk {}", directory.path().display()));
             }
-            all.push(Saved { folder, without_faults });
+            all.push(saved);
         }
         Ok(all)
     }
 
-    /// Saves a finding, and returns whether it also occurs without faults. `runs` counts its lock's
-    /// runs.
+    /// Saves a finding. `runs` counts its lock's runs.
     fn save(
         &self,
         registry: &Registry,
         finding: &BrokenPromise,
         runs: u64,
-        folder: &Path,
+        directory: &FindingDirectory,
         stop: &AtomicBool,
-    ) -> Result<bool, CliError> {
+    ) -> Result<Saved, CliError> {
         let entry = registry.entry(&finding.protocol).map_err(CliError::asked)?;
         let scenario = &finding.scenario;
         let guarantee = finding.guarantee;
-        let source = ChanceSource::Seed(finding.seed);
+        let source = RngSource::Seed(finding.seed);
         let as_found = self.no_shrink || stop.load(Ordering::Relaxed);
         let (scenario, schedule, outcome) = if as_found {
             let lock = entry.build(scenario);
-            let (outcome, schedule) = lock.write_down(scenario, finding.seed, Recording::Nothing);
+            let (outcome, schedule) =
+                lock.record_schedule(scenario, finding.seed, Recording::Nothing);
             (scenario.clone(), schedule, outcome)
         } else {
             let bar = self.bar();
             let mut on_progress = |progress: shrink::ShrinkProgress| {
                 bar.set_position(progress.runs);
                 let shrink::FailureSize { faults, clients, .. } = progress.size;
-                let name = folder.display().to_string();
+                let name = directory.path().display().to_string();
                 let name = visible(&name);
                 bar.set_message(format!(
                     "{name}: {}, {}",
@@ -308,10 +306,13 @@ impl Search {
         };
         let mut artifact = Artifact::new(entry, scenario, schedule, guarantee, &outcome);
         artifact.finding.found = Some(FailureRate { times: finding.times, runs });
-        library::save_artifact(folder, &artifact, entry, &self.library.options());
+        let is_saved = library::save_artifact(directory, &artifact, entry, &self.library.options());
         let control = finding.scenario.without_faults();
         let control = shrink::run(entry, &control, &source, Recording::Nothing);
-        Ok(shrink::breaks(&control, guarantee))
+        Ok(Saved {
+            folder: is_saved.then(|| directory.path().to_owned()),
+            without_faults: shrink::breaks(&control, guarantee),
+        })
     }
 }
 
@@ -347,7 +348,7 @@ fn gone(out: &Path, found: &SearchFindings, saved: &[Saved]) -> Vec<Gone> {
     let known = KnownLocks::of_program();
     let gone = folders.into_iter().filter_map(|folder| {
         let artifact = Artifact::load(&folder, &known).ok()?.finding;
-        let again = saved.iter().any(|saved| saved.folder == folder)
+        let again = saved.iter().any(|saved| saved.folder.as_ref() == Some(&folder))
             || found.findings.iter().any(|finding| {
                 finding.protocol == artifact.protocol && finding.guarantee == artifact.guarantee
             });

@@ -7,9 +7,8 @@ use clap::Args;
 use clap::builder::PossibleValuesParser;
 use clap_complete::Shell;
 use locklab_formats::exit::Exit;
-use locklab_scenarios::catalogue;
-use locklab_scenarios::program;
-use locklab_scenarios::sim::names::unknown;
+use locklab_scenarios::{catalogue, program};
+use locklab_sim::names::unknown;
 
 /// Prints a shell completion script.
 #[derive(Args, Debug)]

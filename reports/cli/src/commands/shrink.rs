@@ -4,13 +4,15 @@ use crate::error::CliError;
 use crate::options::named;
 use crate::options::named::library::{self, LibraryOptions};
 use crate::options::run_budget::BudgetOptions;
+use crate::output::FindingDirectory;
 use crate::output::{self, progress};
 use crate::stop::on_ctrl_c;
 use clap::Args;
 use locklab_formats::exit::Exit;
-use locklab_formats::terminal::many;
-use locklab_scenarios::artifact::{self, Artifact};
-use locklab_scenarios::shrink::{self, ChanceSource, shrink};
+use locklab_scenarios::artifact::Artifact;
+use locklab_scenarios::shrink::{self, RngSource, shrink};
+use locklab_text::terminal::many;
+use locklab_text::visible::visible_path;
 use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -19,7 +21,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 /// Shrinks a recorded failure.
 #[derive(Args, Debug)]
 pub(crate) struct Shrink {
-    /// Directory of a saved failure, such as findings/raft-lease-kept; its files are overwritten
+    /// Directory of a saved failure, such as findings/raft-lease-kept. It is replaced, unless you have
+    /// changed it; the result then goes beside it, to DIR-2
     #[arg(value_name = "DIR")]
     folder: PathBuf,
     /// Approximate maximum number of runs [default: 4000; 150 for an adapter]
@@ -41,15 +44,15 @@ impl Shrink {
         if let Some(exit) = super::test::artifact::shrink(&self.folder, &self.library, self.runs)? {
             return Ok(exit);
         }
-        let shelf = self.library.for_artifact(&self.folder)?;
+        let builtin = self.library.for_artifact(&self.folder)?;
         let options = self.library.options_for_artifact(&self.folder)?;
-        let known = shelf.known().within(self.run_budget.budget());
+        let known = builtin.known().within(self.run_budget.budget());
         let artifact = Artifact::load(&self.folder, &known).map_err(CliError::asked)?;
         let stop = Arc::new(AtomicBool::new(false));
         on_ctrl_c(&stop)?;
-        let entry = shelf.entry(&artifact.finding.protocol).map_err(CliError::asked)?;
+        let entry = builtin.entry(&artifact.finding.protocol).map_err(CliError::asked)?;
         let file = self.folder.join("scenario.toml");
-        named::warn_of_lacked_settings((&file, &artifact.scenario), [entry]);
+        named::warn_of_lacked_settings(&file, &artifact.scenario, [entry]);
         let max_runs = self.runs.unwrap_or_else(|| library::shrink_runs(entry.name()));
         let template = "{bar:30} {pos} of at most {len} runs  {msg}";
         let bar = progress::styled_bar(self.quiet, "runs", template);
@@ -63,7 +66,7 @@ impl Shrink {
                 false => ControlFlow::Continue(()),
             }
         };
-        let source = ChanceSource::Schedule(artifact.schedule.clone());
+        let source = RngSource::Schedule(artifact.schedule.clone());
         let guarantee = artifact.finding.guarantee;
         let scenario = artifact.scenario.clone().effective_for(entry.description());
         let shrunk = shrink(entry, &scenario, &source, guarantee, max_runs, &mut on_progress)
@@ -73,8 +76,9 @@ impl Shrink {
         let mut smaller =
             Artifact::new(entry, shrunk.scenario.clone(), shrunk.schedule, guarantee, outcome);
         smaller.finding.found = artifact.finding.found;
-        library::save_artifact(&self.folder, &smaller, entry, &options);
-        let story = artifact::story(&smaller.recorded(entry));
+        let directory = FindingDirectory::replacing(&self.folder);
+        let is_saved = library::save_artifact(&directory, &smaller, entry, &options);
+        let story = locklab_scenarios::story::text(&smaller.recorded(entry));
         let told = |size: shrink::FailureSize| {
             let shrink::FailureSize { faults, clients, servers, locks, steps, decisions } = size;
             let counts = [
@@ -90,6 +94,12 @@ impl Shrink {
         let after = told(shrunk.after);
         let runs = shrunk.runs;
         output::print(&format!("before  {before}\nafter   {after}\n{runs} runs\n\n{story}"));
+        if is_saved && directory.path() != self.folder {
+            let [old, new] = [&self.folder, directory.path()].map(visible_path);
+            output::print(&format!(
+                "`{old}` may have your changes, so the result is in `{new}`.\n"
+            ));
+        }
         Ok(if stop.load(Ordering::Relaxed) { Exit::Stopped } else { Exit::Fine })
     }
 }

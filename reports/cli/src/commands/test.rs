@@ -20,15 +20,15 @@ use crate::output::{self, Output};
 use crate::stop::stop_runs_on_ctrl_c;
 use accepted::Accepted;
 use clap::{Args, value_parser};
+use locklab_contract::text::parse_duration;
 use locklab_formats::exit::Exit;
+use locklab_formats::html;
 use locklab_formats::merge::Shard;
-use locklab_formats::terminal::Terminal;
-use locklab_formats::{html, test_report};
-use locklab_scenarios::real::campaign::{Settings, TestOptions};
-use locklab_scenarios::real::library_test;
-use locklab_scenarios::real::{VirtualLibrary, WallClockLibrary, secrets};
-use locklab_scenarios::sim::text::parse_duration;
-use locklab_scenarios::test_report::TestReport;
+use locklab_real::campaign::{Settings, TestOptions};
+use locklab_real::{VirtualLibrary, WallClockLibrary, library_test, secrets};
+use locklab_test_report::TestReport;
+use locklab_text::terminal::Terminal;
+use locklab_text::test_report;
 use reporter::Reporter;
 use requirements::Unmet;
 use std::path::{Path, PathBuf};
@@ -109,22 +109,6 @@ fn short_lease(text: &str) -> Result<Duration, String> {
     (lease.as_secs() < 3600).then_some(lease).ok_or("the lease must be under one hour".to_owned())
 }
 
-/// The report, in which the findings and rows of an application also name their `invariant`.
-pub(super) fn json(report: &TestReport) -> String {
-    if !report.is_of_application() {
-        return serde_json::to_string_pretty(report).expect("a report can be written as JSON")
-            + "\n";
-    }
-    let mut json = serde_json::json!(report);
-    for (position, finding) in report.findings.iter().enumerate() {
-        json["findings"][position]["invariant"] = finding.invariant().map(|(name, _)| name).into();
-    }
-    for (position, row) in report.guarantees.iter().enumerate() {
-        json["guarantees"][position]["invariant"] = report.name_of(row).into();
-    }
-    format!("{json:#}\n")
-}
-
 impl Test {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         if self.new {
@@ -142,22 +126,34 @@ impl Test {
         output::folder_at(&self.out)?;
         stop_runs_on_ctrl_c(&Arc::default())?;
         let (mut report, error) = match self.find_bugs(&accepted) {
-            Err(_) if locklab_scenarios::sim::runs_are_stopped() => return Ok(Exit::Stopped),
+            Err(_) if locklab_sim::runs_are_stopped() => return Ok(Exit::Stopped),
             Err(error) => (failure::report(&self.adapter, &error), Some(error)),
             Ok(report) => (report, None),
         };
         // These quote errors, which can quote anything.
         let problems = report.adapter_checks.iter_mut().filter_map(|it| it.problem.as_mut());
-        problems.chain(&mut report.warnings).for_each(|it| *it = secrets::mask(it).into_owned());
+        let remarks = [&mut report.coverage, &mut report.inconclusive_reasons];
+        problems
+            .chain(report.warnings.0.iter_mut().map(|it| &mut it.text))
+            .chain(remarks.into_iter().flatten())
+            .for_each(|it| *it = secrets::mask_report(it).into_owned());
         accepted.apply(&mut report).iter().for_each(|note| output::tell(note));
         let unmet = Unmet::of(&report, required);
-        let junit = unmet.as_ref().map_or_else(|| test_report::junit(&report), Unmet::junit);
-        for (file, text) in files.iter().zip([json(&report), junit, html::test_report(&report)]) {
-            file.iter().for_each(|file| file.write(|out| out.write_all(text.as_bytes())));
+        let junit = unmet
+            .as_ref()
+            .map_or_else(|| locklab_formats::test_report::junit(&report), Unmet::junit);
+        for (file, text) in files.iter().zip([report.to_json(), junit, html::test_report(&report)])
+        {
+            if let Some(file) = file {
+                file.write(|out| out.write_all(text.as_bytes()));
+            }
         }
         error.map_or(Ok(()), Err)?;
         output::print(&test_report::text(&report, !self.quiet, terminal));
-        Ok(unmet.map_or_else(|| test_report::exit(&report), |unmet| unmet.print(terminal)))
+        Ok(unmet.map_or_else(
+            || locklab_formats::test_report::exit(&report),
+            |unmet| unmet.print(terminal),
+        ))
     }
 
     fn find_bugs(&self, accepted: &Accepted) -> Result<TestReport, CliError> {
@@ -170,8 +166,8 @@ impl Test {
         let unavailable = VirtualLibrary::check_platform().err();
         unavailable.iter().for_each(|why| output::tell(&format!("warning: {why}")));
         let report = if self.wall_clock || unavailable.is_some() {
-            let library =
-                WallClockLibrary::open(new_site()?, find_library(&self.adapter, server, options)?);
+            let (adapter, recipe) = find_library(&self.adapter, server, options)?;
+            let library = WallClockLibrary::open(new_site()?, adapter, recipe);
             let library = library.map_err(CliError::asked)?;
             let reporter = Reporter::new(self, accepted, None::<&VirtualLibrary>);
             library_test::test_in_wall_clock_time(&library, &self.settings(), &reporter)

@@ -2,7 +2,7 @@
 
 use crate::error::CliError;
 use crate::file_kinds;
-use locklab_scenarios::test_report::{SCHEMA, TestReport};
+use locklab_test_report::TestReport;
 use std::path::Path;
 
 /// The name of this kind of file in errors.
@@ -15,9 +15,5 @@ pub(crate) fn is_one(text: &str) -> bool {
 
 /// Parses the text of a file.
 pub(crate) fn parse(path: &Path, text: &str) -> Result<TestReport, CliError> {
-    if let Some(schema) = file_kinds::schema_of(text.as_bytes()).filter(|it| it != SCHEMA) {
-        let why = format!("it has schema `{schema}`; this version reads `{SCHEMA}`");
-        return Err(CliError::unfit(KIND, path, &why));
-    }
-    serde_json::from_str(text).map_err(|why| CliError::unfit(KIND, path, &why))
+    TestReport::from_json(text).map_err(|why| CliError::unfit(KIND, path, &why))
 }

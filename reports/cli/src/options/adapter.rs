@@ -1,8 +1,8 @@
 //! `--option`, `--lease` and `--env`: what commands can pass to an adapter or an application.
 
 use clap::Args;
-use locklab_formats::ReplayCommands;
-use locklab_scenarios::sim::text::parse_duration;
+use locklab_contract::text::{UsageError, parse_duration};
+use locklab_scenarios::replay_commands::ReplayCommands;
 use serde_json::{Map, Value};
 use std::time::Duration;
 
@@ -36,7 +36,17 @@ impl AdapterOptions {
     }
 }
 
-/// Writes options as on a command line, each after a space.
+/// Options as they may be saved or shown.
+pub(crate) fn without_secrets(options: &OptionMap) -> OptionMap {
+    let saved = options.iter().map(|(key, value)| {
+        #[cfg(unix)]
+        let value = &locklab_real::secrets::saved_option(key, value);
+        (key.clone(), value.clone())
+    });
+    saved.collect()
+}
+
+/// Writes options as on a command line, each after a space. A secret is left for the user to supply.
 pub(crate) fn arguments(options: &OptionMap) -> String {
     let argument = |(key, value): (&String, &Value)| {
         let text = match value {
@@ -45,13 +55,17 @@ pub(crate) fn arguments(options: &OptionMap) -> String {
         };
         format!(" --option {}={}", ReplayCommands::quote(key), ReplayCommands::quote(&text))
     };
-    options.iter().map(argument).collect()
+    without_secrets(options).iter().map(argument).collect()
 }
 
 /// Parses `KEY=VALUE`.
-pub(crate) fn option(text: &str) -> Result<(String, Value), String> {
+pub fn option(text: &str) -> Result<(String, Value), UsageError> {
     let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE, such as `cautious=true`")?;
-    Ok((key.to_owned(), parse_value(value)))
+    #[cfg_attr(not(unix), expect(unused_mut, reason = "only Unix runs adapters"))]
+    let mut value = parse_value(value);
+    #[cfg(unix)]
+    locklab_real::secrets::restore_option(key, &mut value).map_err(|why| why.to_string())?;
+    Ok((key.to_owned(), value))
 }
 
 /// The value of an option is JSON, or else a string.
@@ -60,10 +74,10 @@ fn parse_value(text: &str) -> Value {
 }
 
 /// Parses a lease. A shorter one would measure this machine rather than the lock.
-pub(crate) fn lease(text: &str) -> Result<Duration, String> {
+pub(crate) fn lease(text: &str) -> Result<Duration, UsageError> {
     let lease = parse_duration(text)?;
     if lease < Duration::from_millis(100) {
-        return Err("the lease must be at least 100ms".to_owned());
+        return Err("the lease must be at least 100ms".into());
     }
     Ok(lease)
 }

@@ -5,15 +5,17 @@ mod scenarios;
 pub(crate) use scenarios::{apply, put_into, put_into_built_in, put_into_replay};
 
 use crate::error::CliError;
+use crate::ignored;
 use crate::options::named::{self, library};
 use crate::options::overrides::{HEADING, fits_locks};
 use crate::output;
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
-use locklab_formats::deployment::options;
+use locklab_limits::deployment::options;
 use locklab_scenarios::deployment::{Deployment, Placement, SystemFile, Usage};
+use locklab_scenarios::gap::Gap;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
-use locklab_scenarios::scenario::{OwnNumbers, Scenario};
+use locklab_scenarios::scenario::{LEASE, Overrides, Scenario};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -45,7 +47,7 @@ impl DeploymentOptions {
     pub(crate) fn deploy(
         &self,
         registry: Registry,
-        numbers: OwnNumbers,
+        numbers: Overrides,
         usage: Usage,
     ) -> Result<Registry, CliError> {
         fits_locks(&numbers, &registry)?;
@@ -56,7 +58,7 @@ impl DeploymentOptions {
     pub(crate) fn deploy_with_any_lease(
         &self,
         registry: Registry,
-        numbers: OwnNumbers,
+        numbers: Overrides,
         usage: Usage,
     ) -> Result<Registry, CliError> {
         if self.is_given() && usage == Usage::Limits && library::any_in(&registry) {
@@ -68,7 +70,7 @@ impl DeploymentOptions {
         let file = self.system.as_deref().map(|path| read(path, &registry, usage)).transpose()?;
         let placement =
             Placement { servers: self.servers_in.clone(), clients: self.clients_in.clone() };
-        let deployment = Deployment::new(file, numbers, placement).map_err(CliError::Asked)?;
+        let deployment = Deployment::new(file, numbers, placement).map_err(CliError::asked)?;
         let registry = registry.deployed(&deployment);
         // A search for limits reports a lock that rejects the numbers as not tested.
         if self.is_given() || usage == Usage::Table {
@@ -84,7 +86,14 @@ fn read(path: &str, registry: &Registry, usage: Usage) -> Result<Arc<SystemFile>
     for warning in file.warnings(usage) {
         output::tell(&format!("warning: {warning}"));
     }
-    named::warn_of_lacked_settings((Path::new(path), file.scenario()), registry.entries());
+    ignored::record(file.ignored_settings(usage));
+    let mut gaps =
+        named::warn_of_lacked_settings(Path::new(path), file.scenario(), registry.entries());
+    // As with `--lease`, a system's lease is for the locks that have one.
+    if registry.entries().iter().any(RegisteredLock::has_lease) {
+        gaps.retain(|gap| !matches!(gap, Gap::IgnoredSetting { key, .. } if key == LEASE));
+    }
+    ignored::record(gaps);
     Ok(Arc::new(file))
 }
 
@@ -96,7 +105,12 @@ pub(crate) fn check(lock: &RegisteredLock) -> Result<(), CliError> {
     }
     let scenario = deployment.surround(deployment.numbers().put_into(Scenario::default()));
     let scenario = Scenario { faults: Vec::new(), ..scenario };
-    match lock.settings(&scenario).err().or_else(|| scenario.why_not_for(&*lock.build(&scenario))) {
+    match lock
+        .settings(&scenario)
+        .err()
+        .map(|it| it.to_string())
+        .or_else(|| scenario.why_not_for(&*lock.build(&scenario)))
+    {
         None => Ok(()),
         Some(why) => Err(CliError::Asked(format!(
             "`{}` cannot run with `{}`: {why}",

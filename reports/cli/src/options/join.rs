@@ -6,7 +6,7 @@ use crate::output::note;
 use clap::Args;
 use locklab_formats::checks;
 use locklab_formats::report::{JoinResult, Report};
-use locklab_formats::visible::visible_path;
+use locklab_text::visible::visible_path;
 use std::path::{Path, PathBuf};
 
 /// Model-checking results to add to a report.

@@ -6,20 +6,21 @@ pub(crate) mod product_notes;
 pub(crate) mod table;
 
 use crate::error::CliError;
+use crate::ignored;
 use crate::output;
-use locklab_formats::ReplayCommands;
-use locklab_formats::advice::{find_danger, usual_dangers};
-use locklab_formats::terminal::many;
-use locklab_protocols::family::Description;
+use locklab_contract::family::Description;
+use locklab_limits::advice::{default_failure_modes, find_failure_mode};
+use locklab_limits::envelope::ScalableFault;
+use locklab_limits::limits::Trial;
 use locklab_protocols::profiles::Product;
 use locklab_scenarios::any_lock::AnyLock;
 use locklab_scenarios::catalogue::{self, guests};
-use locklab_scenarios::determinism::Divergence;
-use locklab_scenarios::envelope::ScalableFault;
-use locklab_scenarios::limits::Trial;
+use locklab_scenarios::gap::Gap;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
+use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::{KnownLocks, RunBudget, Scenario};
 use locklab_scenarios::{program, questions};
+use locklab_text::terminal::many;
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -47,14 +48,14 @@ pub(crate) fn modelled_lock(name: &str) -> Result<&'static RegisteredLock, CliEr
 /// Warns of each of the user's locks whose runs do not repeat.
 pub(crate) fn warn_unless_repeatable<'a>(locks: impl IntoIterator<Item = &'a RegisteredLock>) {
     for lock in locks.into_iter().filter(|lock| lock.is_own()) {
-        if let Some(divergence) = Divergence::of_lock(lock) {
+        if let Some(divergence) = lock.divergence() {
             output::tell(&format!("warning: `{}` is {divergence}.", lock.name()));
         }
     }
 }
 
 /// Returns a registry that contains only this lock.
-pub(crate) fn only(name: &str) -> Result<Registry, CliError> {
+pub fn only(name: &str) -> Result<Registry, CliError> {
     warn_unless_repeatable([lock(name)?]);
     program::locks().only(&[name]).map_err(CliError::asked)
 }
@@ -69,10 +70,10 @@ pub(crate) fn protocols_in(
     names: &[String],
     scenario: Option<&Scenario>,
 ) -> Result<Registry, CliError> {
-    let shelf = program::locks();
+    let builtin = program::locks();
     if names.is_empty() {
-        warn_unless_repeatable(shelf.entries());
-        return Ok(shelf.clone());
+        warn_unless_repeatable(builtin.entries());
+        return Ok(builtin.clone());
     }
     let mut meant: Vec<RegisteredLock> = Vec::new();
     for name in names {
@@ -81,10 +82,11 @@ pub(crate) fn protocols_in(
             meant.push(found.clone());
         }
     }
-    let order =
-        Vec::from_iter(shelf.entries().iter().chain(shelf.products()).map(RegisteredLock::name));
+    let order = Vec::from_iter(
+        builtin.entries().iter().chain(builtin.products()).map(RegisteredLock::name),
+    );
     meant.sort_by_key(|lock| order.iter().position(|name| *name == lock.description().name));
-    let chosen = shelf.with_entries(meant);
+    let chosen = builtin.with_entries(meant);
     warn_unless_repeatable(chosen.entries());
     let mut told = BTreeSet::new();
     for note in chosen.entries().iter().flat_map(|lock| product_notes::notes(lock, scenario)) {
@@ -124,7 +126,8 @@ fn default_scenarios(registry: &Registry) -> Result<Vec<Scenario>, CliError> {
     let standard = if library::any_in(registry) { &library::STANDARD_SCENARIOS[..] } else { &[] };
     let standard = standard.iter().map(|it| scenario(it, registry, &mut ReplayCommands::default()));
     let mut all = standard.collect::<Result<Vec<_>, _>>()?;
-    let dangers = [false, true].into_iter().flat_map(usual_dangers).map(|danger| danger.scenario);
+    let dangers =
+        [false, true].into_iter().flat_map(default_failure_modes).map(|danger| danger.scenario);
     let others = match library::only_in(registry) {
         true => table::scenarios(registry),
         false => built_in_scenarios(registry).into_iter().chain(dangers).collect(),
@@ -143,17 +146,20 @@ pub(crate) fn built_in_scenarios(registry: &Registry) -> Vec<Scenario> {
     all.chain(registry.async_scenarios()).chain(table::scenarios(registry)).collect()
 }
 
-/// Warns about each setting of a scenario file that one of these locks ignores or adjusts. The
-/// verdict is then about a different system than the file describes, so `--quiet` does not hide this.
+/// Warns about each setting of a file that one of these locks ignores or adjusts, and returns those
+/// gaps. The verdict is then about a different system than the file describes, so `--quiet` does not
+/// hide this.
 pub(crate) fn warn_of_lacked_settings<'a>(
-    (file, scenario): (&Path, &Scenario),
+    file: &Path,
+    scenario: &Scenario,
     locks: impl IntoIterator<Item = &'a RegisteredLock>,
-) {
+) -> Vec<Gap> {
     let mut locks: Vec<&Description> = locks.into_iter().map(RegisteredLock::description).collect();
     locks.dedup_by_key(|lock| lock.name);
     for warning in scenario.setting_warnings(file, &locks) {
         output::tell(&format!("warning: {warning}"));
     }
+    scenario.ignored_settings(&file.display().to_string(), &locks)
 }
 
 /// Rejects `run LOCK SCENARIO`, in which the two arguments are swapped.
@@ -193,8 +199,10 @@ pub(crate) struct Chosen {
 ///
 /// If no scenario applies to any lock.
 pub(crate) fn those_that_meet(
-    (registry, locks_are_named): (Registry, bool),
-    (mut scenarios, scenarios_are_named): (Vec<Scenario>, bool),
+    registry: Registry,
+    locks_are_named: bool,
+    mut scenarios: Vec<Scenario>,
+    scenarios_are_named: bool,
 ) -> Result<Chosen, CliError> {
     let registry = if locks_are_named { registry } else { with_products(&registry, &scenarios)? };
     let is_for = |scenario: &Scenario, entry: &RegisteredLock| {
@@ -252,7 +260,7 @@ fn with_products(registry: &Registry, scenarios: &[Scenario]) -> Result<Registry
 }
 
 /// Validates a scenario again after options have changed it.
-pub(crate) fn checked(scenario: Scenario, registry: &Registry) -> Result<Scenario, CliError> {
+pub fn checked(scenario: Scenario, registry: &Registry) -> Result<Scenario, CliError> {
     Ok(scenario.checked(&readers(registry))?)
 }
 
@@ -287,7 +295,8 @@ pub(crate) fn scenario(
 ) -> Result<Scenario, CliError> {
     let found = find_scenario(name, registry, calls)?;
     if calls.path(&found.name) == Some(name) {
-        warn_of_lacked_settings((Path::new(name), &found), registry.entries());
+        let locks = registry.entries().iter().filter(|lock| found.is_for(&*lock.build(&found)));
+        ignored::record(warn_of_lacked_settings(Path::new(name), &found, locks));
     }
     Ok(found)
 }
@@ -310,7 +319,9 @@ pub(crate) fn find_scenario(
     if let Ok(found) = catalogue::find(name) {
         return budgeted(guests::admit(found, registry), registry);
     }
-    if let Some(found) = ScalableFault::find(name).or_else(|| questions::find(name, None)) {
+    if let Some(found) =
+        ScalableFault::find(name).or_else(|| locklab_comparison::fixed::find(name, None))
+    {
         return budgeted(found, registry);
     }
     if let Some(found) = registry.async_scenarios().into_iter().find(|found| found.name == name) {
@@ -326,10 +337,10 @@ pub(crate) fn find_scenario(
     if let Some(trial) = Trial::find(name) {
         return checked_leniently(&trial.scenario_in(registry.deployment()), registry);
     }
-    if let Some(found) = locklab_scenarios::limits::known::scenario(name) {
+    if let Some(found) = locklab_limits::limits::known::scenario(name) {
         return checked_leniently(&found, registry);
     }
-    if let Some(found) = find_danger(name) {
+    if let Some(found) = find_failure_mode(name) {
         return budgeted(found, registry);
     }
     #[cfg(unix)]

@@ -4,15 +4,15 @@ use crate::error::CliError;
 use crate::options::named;
 use crate::output;
 use clap::Args;
-use locklab_protocols::text::percent::Percent;
+use locklab_contract::text::percent::Percent;
+use locklab_contract::text::{UsageError, parse_duration};
+use locklab_limits::envelope::ScalableFault;
 use locklab_scenarios::deployment::Deployment;
-use locklab_scenarios::envelope::ScalableFault;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
-use locklab_scenarios::scenario::{OwnNumbers, Scenario};
-use locklab_scenarios::sim::text::parse_duration;
+use locklab_scenarios::scenario::{Overrides, Scenario};
 use std::time::Duration;
 
-pub(crate) use locklab_formats::deployment::number_options as options;
+pub(crate) use locklab_limits::deployment::number_options as options;
 
 pub(crate) const HEADING: &str = "Scenario overrides";
 
@@ -34,7 +34,7 @@ pub(crate) struct SystemOptions {
 /// Overrides for the system, the lease and the pause duration.
 #[derive(Args, Clone, Debug)]
 #[command(next_help_heading = HEADING)]
-pub(crate) struct OwnNumberOptions {
+pub(crate) struct OverrideOptions {
     /// Lease duration, for locks that use leases
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     lease: Option<Duration>,
@@ -45,37 +45,37 @@ pub(crate) struct OwnNumberOptions {
     pause: Option<Duration>,
 }
 
-pub(crate) fn clock_rate(text: &str) -> Result<Percent, String> {
+pub(crate) fn clock_rate(text: &str) -> Result<Percent, UsageError> {
     let rate: Percent = text.parse()?;
     if rate.ppm() == 0 || rate >= Percent::ALL {
-        return Err("clock drift must be greater than 0% and less than 100%".to_owned());
+        return Err("clock drift must be greater than 0% and less than 100%".into());
     }
     Ok(rate)
 }
 
 impl SystemOptions {
     /// Returns the overrides, with this lease.
-    pub(crate) fn with_lease(&self, lease: Option<Duration>) -> OwnNumbers {
+    pub(crate) fn with_lease(&self, lease: Option<Duration>) -> Overrides {
         let Self { hold, rtt, clock_rate } = *self;
         let clock_rate = clock_rate.map(Percent::to_field);
-        OwnNumbers { lease, hold, round_trip: rtt, pause: None, clock_rate }
+        Overrides { lease, hold, round_trip: rtt, pause: None, clock_rate }
     }
 }
 
-impl OwnNumberOptions {
+impl OverrideOptions {
     /// Returns the overrides.
-    pub(crate) fn numbers(&self) -> OwnNumbers {
-        OwnNumbers { pause: self.pause, ..self.system.with_lease(self.lease) }
+    pub(crate) fn numbers(&self) -> Overrides {
+        Overrides { pause: self.pause, ..self.system.with_lease(self.lease) }
     }
 
     /// Returns the overrides without the pause, which is the size of a fault.
-    pub(crate) fn conditions(&self) -> OwnNumbers {
+    pub(crate) fn conditions(&self) -> Overrides {
         self.system.with_lease(self.lease)
     }
 }
 
 /// Fails if `--lease` applies to none of these locks, and warns if it applies only to some.
-pub(crate) fn fits_locks(numbers: &OwnNumbers, registry: &Registry) -> Result<(), CliError> {
+pub(crate) fn fits_locks(numbers: &Overrides, registry: &Registry) -> Result<(), CliError> {
     let lacking = registry.entries().iter().filter(|lock| !lock.has_lease());
     let lacking: Vec<&str> = lacking.map(RegisteredLock::name).collect();
     if numbers.lease.is_none() || lacking.is_empty() {
@@ -90,7 +90,7 @@ pub(crate) fn fits_locks(numbers: &OwnNumbers, registry: &Registry) -> Result<()
 
 /// Fails if these locks do not accept this lease.
 pub(crate) fn fits_lease(lease: Duration, registry: &Registry) -> Result<(), CliError> {
-    let numbers = OwnNumbers { lease: Some(lease), ..OwnNumbers::default() };
+    let numbers = Overrides { lease: Some(lease), ..Overrides::default() };
     fits_locks(&numbers, registry)?;
     let scenario = numbers.put_into(Scenario::default());
     named::checked_leniently(&scenario, registry)
@@ -100,7 +100,7 @@ pub(crate) fn fits_lease(lease: Duration, registry: &Registry) -> Result<(), Cli
 
 /// Fails if an override affects none of the measured faults, or if a lock rejects it.
 pub(crate) fn fits_envelopes(
-    numbers: &OwnNumbers,
+    numbers: &Overrides,
     overs: &[ScalableFault],
     registry: &Registry,
 ) -> Result<(), CliError> {
@@ -127,7 +127,7 @@ pub(crate) fn unfit(deployment: &Deployment, error: &CliError) -> CliError {
     };
     CliError::Asked(format!(
         "with `{}`: {why}",
-        locklab_formats::deployment::options(deployment).trim()
+        locklab_limits::deployment::options(deployment).trim()
     ))
 }
 
@@ -139,7 +139,7 @@ pub(crate) fn no_lease() -> CliError {
 }
 
 /// Returns the overrides, except the one that is being varied.
-pub(crate) fn conditions(numbers: &OwnNumbers, over: ScalableFault) -> OwnNumbers {
+pub(crate) fn conditions(numbers: &Overrides, over: ScalableFault) -> Overrides {
     let clock_rate = match over {
         // Each clock has one rate.
         ScalableFault::ClockRate
@@ -155,11 +155,11 @@ pub(crate) fn conditions(numbers: &OwnNumbers, over: ScalableFault) -> OwnNumber
         | ScalableFault::Distance => numbers.clock_rate,
     };
     let round_trip = numbers.round_trip.filter(|_| over != ScalableFault::Distance);
-    OwnNumbers { pause: None, clock_rate, round_trip, ..numbers.clone() }
+    Overrides { pause: None, clock_rate, round_trip, ..numbers.clone() }
 }
 
 /// Returns the size that the overrides give a fault.
-pub(crate) fn yours(numbers: &OwnNumbers, over: ScalableFault) -> Option<u64> {
+pub(crate) fn yours(numbers: &Overrides, over: ScalableFault) -> Option<u64> {
     let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     match over {
         ScalableFault::Pause => numbers.pause.map(millis),
@@ -179,7 +179,7 @@ pub(crate) fn yours(numbers: &OwnNumbers, over: ScalableFault) -> Option<u64> {
 }
 
 #[cfg(unix)]
-impl OwnNumberOptions {
+impl OverrideOptions {
     pub(crate) fn is_given(&self) -> bool {
         let SystemOptions { hold, rtt, clock_rate } = self.system;
         self.lease.or(self.pause).or(hold).or(rtt).is_some() || clock_rate.is_some()

@@ -5,7 +5,7 @@ use super::named::library::LibraryOptions;
 use super::run_budget::BudgetOptions;
 use crate::error::CliError;
 use clap::Args;
-use locklab_scenarios::sim::text::parse_duration;
+use locklab_contract::text::parse_duration;
 use std::path::PathBuf;
 use std::time::Duration;
 

@@ -4,9 +4,9 @@ use crate::error::CliError;
 use crate::output;
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use locklab_protocols::contract::Guarantee;
-use locklab_scenarios::causes::GuaranteeName;
+use locklab_contract::contract::Guarantee;
 use locklab_scenarios::scenario::Scenario;
+use locklab_test_report::GuaranteeName;
 use std::sync::LazyLock;
 
 static NAMES: LazyLock<Vec<String>> =

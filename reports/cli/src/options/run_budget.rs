@@ -1,7 +1,7 @@
 //! Options that limit the events and memory of a run.
 
 use clap::{Args, value_parser};
-use locklab_formats::ReplayCommands;
+use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::RunBudget;
 
 /// Per-run limits that override those of the scenario.
@@ -9,12 +9,12 @@ use locklab_scenarios::scenario::RunBudget;
 pub(crate) struct BudgetOptions {
     /// Stop each run after N events, overriding the scenario's limit. Guarantees not yet violated
     /// are reported as unknown
-    #[arg(long, alias = "most-events", value_name = "N")]
+    #[arg(long, value_name = "N")]
     #[arg(value_parser = value_parser!(u64).range(1..=1_000_000_000_000))]
     max_events: Option<u64>,
     /// Stop each run when its estimated memory use reaches MIB mebibytes, overriding the scenario's
     /// limit
-    #[arg(long, alias = "most-memory", value_name = "MIB")]
+    #[arg(long, value_name = "MIB")]
     #[arg(value_parser = value_parser!(u64).range(1..=1_000_000))]
     max_memory: Option<u64>,
 }
@@ -30,6 +30,6 @@ impl BudgetOptions {
 
     /// Returns the limits that were given.
     pub(crate) fn budget(&self) -> RunBudget {
-        RunBudget { most_events: self.max_events, most_memory: self.max_memory }
+        RunBudget { max_events: self.max_events, max_memory: self.max_memory }
     }
 }

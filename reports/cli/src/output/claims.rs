@@ -1,7 +1,7 @@
 //! Tracks input and output paths, so that no output overwrites an input or another output.
 
 use crate::error::CliError;
-use locklab_formats::visible::visible_path;
+use locklab_text::visible::visible_path;
 use std::fs::Metadata;
 use std::path::{Path, PathBuf};
 use std::sync::{LazyLock, Mutex, PoisonError};
@@ -40,16 +40,16 @@ pub(super) fn writes_below(folder: &Path) -> Result<(), CliError> {
     real.map_or(Ok(()), |real| claim(folder, real, true, false))
 }
 
-/// Registers an output with the canonical path `real`. With `anew`, it may also be an input.
+/// Registers an output with the canonical path `real`. With `is_update`, it may also be an input.
 ///
 /// # Errors
 ///
 /// If it is also another output, or an input.
-pub(super) fn writes(path: &Path, real: &Path, anew: bool) -> Result<(), CliError> {
-    claim(path, real.to_owned(), true, anew)
+pub(super) fn writes(path: &Path, real: &Path, is_update: bool) -> Result<(), CliError> {
+    claim(path, real.to_owned(), true, is_update)
 }
 
-fn claim(path: &Path, real: PathBuf, written: bool, anew: bool) -> Result<(), CliError> {
+fn claim(path: &Path, real: PathBuf, written: bool, is_update: bool) -> Result<(), CliError> {
     let data = real.metadata().ok();
     if data.as_ref().is_some_and(keeps_nothing) {
         return Ok(());
@@ -60,7 +60,7 @@ fn claim(path: &Path, real: PathBuf, written: bool, anew: bool) -> Result<(), Cl
     let is_same = |claim: &&Claim| {
         claim.path.as_ref() == Some(&real) || (node.is_some() && claim.node == node)
     };
-    let in_the_way = |claim: &&Claim| claim.written || (written && !anew);
+    let in_the_way = |claim: &&Claim| claim.written || (written && !is_update);
     if let Some(other) = claims.iter().filter(is_same).find(in_the_way) {
         let other_name = &other.name;
         return Err(CliError::Asked(match written && other.written {

@@ -1,9 +1,9 @@
 //! A file that a command writes.
 
 use super::unfinished::Unfinished;
-use super::{UNREAD, claims, lost, tell};
+use super::{INTERRUPTED, UNREAD, claims, lost, tell};
 use crate::error::CliError;
-use locklab_formats::visible::visible_path;
+use locklab_text::visible::visible_path;
 use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
@@ -12,17 +12,22 @@ use std::sync::atomic::Ordering;
 use tempfile::NamedTempFile;
 
 /// Linux's limit on a chain of symbolic links.
-const MOST_LINKS: usize = 40;
+const MAX_LINKS: usize = 40;
 
 /// A file that will be written, whole or not at all.
 ///
 /// The text goes to a temporary file, which is then renamed. Symbolic links are followed. A pipe or
 /// device is opened before the work begins, and written directly.
+///
+/// After an interruption the results are partial, so they do not replace those of an earlier command.
+/// They go beside them instead, as in `report.json.partial`.
 #[derive(Debug)]
-pub(crate) struct Output {
+pub struct Output {
     /// The path on the command line.
     path: PathBuf,
     place: Place,
+    /// True if the command builds on the file's contents, so that even partial results improve it.
+    is_update: bool,
 }
 
 #[derive(Debug)]
@@ -37,37 +42,38 @@ impl Output {
     /// Checks before the work begins that the file is writable, and is neither an input nor another
     /// output.
     pub(crate) fn at(path: &Path) -> Result<Self, CliError> {
-        Self::made_sure(path, false)
+        Self::prepared(path, false)
     }
 
     /// Like [`at`](Self::at), for a file that the command also reads, such as a saved state.
-    pub(crate) fn anew(path: &Path) -> Result<Self, CliError> {
-        Self::made_sure(path, true)
+    pub fn updating(path: &Path) -> Result<Self, CliError> {
+        Self::prepared(path, true)
     }
 
-    fn made_sure(path: &Path, anew: bool) -> Result<Self, CliError> {
+    fn prepared(path: &Path, is_update: bool) -> Result<Self, CliError> {
         if path.as_os_str() == "-" {
             let text = "`-` is not supported; use `/dev/stdout` for standard output, or `./-` for a file \
                  named `-`";
             return Err(CliError::Asked(text.to_owned()));
         }
         let unwritable = |error| CliError::unwritable(path, &error);
-        if !anew && !folder_of(path).exists() {
+        if !is_update && !folder_of(path).exists() {
             fs::create_dir_all(folder_of(path)).map_err(unwritable)?;
         }
         let place = match Place::of(path).map_err(unwritable)? {
             Place::File(real) => {
-                claims::writes(path, &real, anew)?;
+                claims::writes(path, &real, is_update)?;
                 Place::checked(real).map_err(unwritable)?
             }
             open => open,
         };
-        Ok(Self { path: path.to_owned(), place })
+        Ok(Self { path: path.to_owned(), place, is_update })
     }
 
-    /// Writes the file. A failure is reported, and the command continues.
-    pub(crate) fn write(&self, fill: impl FnOnce(&mut dyn Write) -> io::Result<()>) {
-        self.write_unless(&|| false, fill);
+    /// Writes the file, and returns true if that succeeded. A failure is reported, and the command
+    /// continues.
+    pub fn write(&self, fill: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> bool {
+        self.write_unless(&|| false, fill)
     }
 
     /// Like [`write`](Self::write), but keeps the old file if the command is interrupted meanwhile.
@@ -75,27 +81,41 @@ impl Output {
         &self,
         is_stopped: &dyn Fn() -> bool,
         fill: impl FnOnce(&mut dyn Write) -> io::Result<()>,
-    ) {
+    ) -> bool {
         let fill = |file: &mut dyn Write| match fill(file) {
             Ok(()) if is_stopped() => Err(ErrorKind::Interrupted.into()),
             filled => filled,
         };
         let written = match &self.place {
+            Place::File(path) if self.would_lose(path) => {
+                let partial = path.with_added_extension("partial");
+                let (kept, name) = (visible_path(&self.path), visible_path(&partial));
+                let text = format!("`{kept}` is unchanged; the partial results are in `{name}`");
+                replace(&partial, fill).inspect(|()| tell(&text))
+            }
             Place::File(path) => replace(path, fill),
             Place::Open(file) => {
                 let mut buffered = io::BufWriter::new(file);
                 fill(&mut buffered).and_then(|()| buffered.flush())
             }
         };
-        match written {
+        match &written {
             Ok(()) => {}
             Err(error) if error.kind() == ErrorKind::Interrupted => {}
             // A closed pipe is not an error, as on standard output.
             Err(error) if error.kind() == ErrorKind::BrokenPipe => {
                 UNREAD.store(true, Ordering::Relaxed);
             }
-            Err(error) => lost(&CliError::unwritable(&self.path, &error)),
+            Err(error) => lost(&CliError::unwritable(&self.path, error)),
         }
+        written.is_ok()
+    }
+
+    /// Returns true if writing would replace earlier results with partial ones.
+    fn would_lose(&self, path: &Path) -> bool {
+        INTERRUPTED.load(Ordering::Relaxed)
+            && !self.is_update
+            && path.metadata().is_ok_and(|it| it.len() > 0)
     }
 }
 
@@ -103,7 +123,7 @@ impl Place {
     /// Follows symbolic links, including dangling ones.
     fn of(path: &Path) -> io::Result<Self> {
         let mut path = path.to_owned();
-        for _ in 0..MOST_LINKS {
+        for _ in 0..MAX_LINKS {
             let is_folder = path.as_os_str().as_encoded_bytes().ends_with(b"/");
             let Some(name) = path.file_name().filter(|_| !is_folder) else {
                 path.metadata()?;
@@ -185,9 +205,10 @@ fn replace(path: &Path, fill: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> 
         Err(kind) => return Err(kind.into()),
     };
     let _unfinished = Unfinished::new(file.path());
-    let mut buffered = io::BufWriter::new(file);
+    // The errors of the temporary file itself would name it.
+    let mut buffered = io::BufWriter::new(file.as_file());
     fill(&mut buffered)?;
-    let file = buffered.into_inner().map_err(io::IntoInnerError::into_error)?;
+    buffered.into_inner().map_err(io::IntoInnerError::into_error)?;
     if let Ok(old) = path.metadata() {
         file.as_file().set_permissions(old.permissions())?;
     }

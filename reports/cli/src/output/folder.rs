@@ -21,17 +21,15 @@ pub(crate) fn folder_at(folder: &Path) -> Result<(), CliError> {
     tried.map_err(|error| CliError::unwritable(folder, &error))
 }
 
-/// Writes a directory with `fill`, atomically even if the process is killed or the power fails. A
-/// failure is reported, and the command continues.
-pub(crate) fn write_folder(folder: &Path, fill: impl Fn(&Path) -> io::Result<()>) {
+/// Writes a directory with `fill`, atomically even if the process is killed or the power fails.
+/// Returns true if that succeeded. A failure is reported, and the command continues.
+pub(crate) fn write_folder(folder: &Path, fill: impl Fn(&Path) -> io::Result<()>) -> bool {
     let written = match folder.canonicalize() {
         Ok(old) if old.is_dir() => rewritten(&old, &fill),
         Ok(_) => Err(ErrorKind::NotADirectory.into()),
         Err(_) => made(folder, &fill),
     };
-    if let Err(error) = written {
-        lost(&CliError::unwritable(folder, &error));
-    }
+    written.inspect_err(|error| lost(&CliError::unwritable(folder, error))).is_ok()
 }
 
 type Fill<'a> = &'a dyn Fn(&Path) -> io::Result<()>;
@@ -75,7 +73,8 @@ fn filled(parent: &Path, fill: Fill<'_>) -> io::Result<TempDir> {
         use std::os::unix::fs::PermissionsExt;
         builder.permissions(fs::Permissions::from_mode(0o777));
     }
-    let new = builder.tempdir_in(parent)?;
+    // The error's message would name the temporary directory.
+    let new = builder.tempdir_in(parent).map_err(|error| error.kind())?;
     let _unfinished = Unfinished::new(new.path());
     fill(new.path())?;
     synced(new.path())?;

@@ -2,9 +2,9 @@
 
 use clap::ValueEnum;
 use locklab_formats::markdown;
-use locklab_formats::outcomes::SearchedReport;
-use locklab_formats::tables::{searched_comparison, searched_in_short};
-use locklab_formats::terminal::Terminal;
+use locklab_formats::report::Report;
+use locklab_formats::tables::{comparison, in_short};
+use locklab_text::terminal::Terminal;
 
 /// The format of printed results.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
@@ -21,13 +21,12 @@ pub(crate) enum Format {
 
 impl Format {
     /// Renders a report in this format.
-    pub(crate) fn render(self, results: &SearchedReport, terminal: &Terminal) -> String {
-        let SearchedReport { report, searches } = results;
+    pub(crate) fn render(self, report: &Report, terminal: &Terminal) -> String {
         match self {
-            Self::Table => searched_in_short(report, searches.as_ref(), terminal),
-            Self::Details => searched_comparison(report, searches.as_ref(), terminal),
-            Self::Json => results.to_json(),
-            Self::Markdown => markdown::full_markdown(report, searches.as_ref(), &[]),
+            Self::Table => in_short(report, terminal),
+            Self::Details => comparison(report, terminal),
+            Self::Json => report.to_json(),
+            Self::Markdown => markdown::markdown(report, &[]),
         }
     }
 }

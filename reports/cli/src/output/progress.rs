@@ -2,7 +2,7 @@
 
 use super::tell;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle, WeakProgressBar};
-use locklab_formats::terminal::is_watched;
+use locklab_text::terminal::is_watched;
 use std::thread;
 use std::time::Duration;
 

@@ -3,11 +3,10 @@
 use crate::error::CliError;
 use crate::output::Output;
 use clap::Args;
-use locklab_formats::outcomes::Searches;
 use locklab_formats::report::Report;
 use locklab_formats::summary::Summary;
 use locklab_formats::{html, junit, markdown, test_report};
-use locklab_scenarios::test_report::TestReport;
+use locklab_test_report::TestReport;
 use std::path::PathBuf;
 
 /// Output files for a report.
@@ -51,12 +50,11 @@ impl OpenOutputFiles {
         (stories || self.junit.is_some() || self.markdown.is_some(), stories)
     }
 
-    /// Writes a comparison, with the searches behind its table and the errors of failed runs.
-    pub(crate) fn write(&self, report: &Report, searches: Option<&Searches>, errors: &[String]) {
-        let html = |report: &Report| html::searched_report(report, searches);
-        let junit = |report: &Report| junit::junit_with_errors(report, errors);
-        let markdown = |report: &Report| markdown::full_markdown(report, searches, errors);
-        self.render(report, [&html, &junit, &markdown]);
+    /// Writes a comparison, with the errors of failed runs.
+    pub(crate) fn write(&self, report: &Report, errors: &[String]) {
+        let junit = |report: &Report| junit::junit(report, errors);
+        let markdown = |report: &Report| markdown::markdown(report, errors);
+        self.render(report, [&html::report, &junit, &markdown]);
     }
 
     /// Writes a report of `locklab test`.
@@ -66,8 +64,7 @@ impl OpenOutputFiles {
 
     /// Writes the summary of a search.
     pub(crate) fn write_search(&self, summary: &Summary) {
-        let html = |summary: &Summary| html::search(summary, None);
-        self.render(summary, [&html, &junit::search_junit, &markdown::search_markdown]);
+        self.render(summary, [&html::search, &junit::search_junit, &markdown::search_markdown]);
     }
 
     /// The renderers make HTML, JUnit XML and Markdown.

@@ -1,8 +1,8 @@
 //! Pieces of terminal output that several commands print.
 
 use locklab_formats::gate::{BaselineChange, ChangeReason};
-use locklab_formats::terminal::{Terminal, TextStyle};
 use locklab_scenarios::story::{LineKind, StoryLine};
+use locklab_text::terminal::{Terminal, TextStyle};
 use std::fmt::Write as _;
 
 pub(crate) fn heading(terminal: &Terminal, text: &str) -> String {

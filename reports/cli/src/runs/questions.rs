@@ -9,18 +9,18 @@ use crate::options::deployment;
 use crate::options::named::table::runs_case;
 use crate::options::named::{self, library};
 use crate::runs::Pairs;
-use locklab_formats::ReplayCommands;
-use locklab_formats::advice::LimitTable;
+use locklab_comparison::suite::Suite;
+use locklab_contract::text::parse_duration;
 use locklab_formats::outcomes::Answer;
 use locklab_formats::report::{Report, ReportContext, Seeds};
-use locklab_protocols::text::parse_duration;
+use locklab_limits::advice::LimitTable;
 use locklab_scenarios::any_lock::hosted::Host;
 use locklab_scenarios::catalogue;
 use locklab_scenarios::questions::{COST, Question, Setup};
 use locklab_scenarios::registry::{RegisteredLock, Registry};
+use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::{LEASE, Scenario, SettingsTable};
 use locklab_scenarios::story::span;
-use locklab_scenarios::suite::Suite;
 use serde_json::Value;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -37,7 +37,9 @@ pub(crate) fn default_pairs(
     scenarios: &[Scenario],
     calls: &ReplayCommands,
 ) -> Pairs {
-    let cases = Vec::from_iter(Question::ALL.into_iter().flat_map(|it| it.fixed_cases(None)));
+    let cases = Vec::from_iter(
+        Question::ALL.into_iter().flat_map(|it| locklab_comparison::fixed::cases(it, None)),
+    );
     let mut pairs = Pairs::new();
     for scenario in scenarios {
         let name = calls.call(&scenario.name);
@@ -54,7 +56,7 @@ pub(crate) fn default_pairs(
 }
 
 /// Returns true for a default scenario of libraries that simulated locks do not run.
-pub(crate) fn is_only_for_libraries(scenario: &str) -> bool {
+fn is_only_for_libraries(scenario: &str) -> bool {
     library::STANDARD_SCENARIOS.contains(&scenario) && !catalogue::contains(scenario)
 }
 
@@ -124,7 +126,7 @@ pub(crate) fn answer(
     let own = Vec::from_iter(
         rows.iter()
             .filter(|_| registry.deployment().is_empty())
-            .flat_map(|row| row.scenario_names()),
+            .flat_map(|row| locklab_comparison::fixed::scenario_names(*row)),
     );
     let (mut scenarios, mut calls) = named::scenarios(&[], registry)?;
     scenarios.retain(|scenario| scenario.name == COST || own.contains(&scenario.name));
@@ -138,6 +140,6 @@ pub(crate) fn answer(
     let context = ReportContext { registry, scenarios: &scenarios, seeds, calls: &calls };
     let report = Report { limits: limits(registry), ..Report::of(&found, &context) };
     let plan = Plan { report: &report, registry, rows, required: &[], quiet };
-    let searches = plan.run(false, &AtomicBool::new(false))?;
-    Ok(Answer::of(&report, Some(&searches), registry.names()[0], question))
+    let report = Report { searches: Some(plan.run(false, &AtomicBool::new(false))?), ..report };
+    Ok(Answer::of(&report, registry.names()[0], question))
 }

@@ -127,11 +127,13 @@ impl Replica {
             fx.sync();
         }
         send(ready.take_persisted_messages(), fx);
-        let mut committed = ready.take_committed_entries();
+        // `advance` marks these entries as applied.
+        for entry in ready.take_committed_entries() {
+            self.apply(&entry, fx);
+        }
         let mut rest = self.node.advance(ready);
         send(rest.take_messages(), fx);
-        committed.extend(rest.take_committed_entries());
-        for entry in committed {
+        for entry in rest.take_committed_entries() {
             self.apply(&entry, fx);
         }
         self.node.advance_apply();

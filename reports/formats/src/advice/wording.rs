@@ -1,11 +1,12 @@
 //! The words for limits, shared by terminal and HTML output.
 
-use super::evidence::shortest_fault_ms;
-use super::lock_limits::{FaultOutcome, LockLimits, Safety, TokenKind};
-use crate::terminal::TextStyle;
-use locklab_scenarios::limits::measured;
+use locklab_limits::advice::{
+    FaultOutcome, LockLimits, Safety, TokenKind, UNKNOWN, shortest_fault_ms,
+};
+use locklab_limits::limits::measured;
+use locklab_limits::wording::{duration, list};
+use locklab_text::terminal::TextStyle;
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 /// The column headings for [`cells`].
 pub(crate) const HEADINGS: [&str; 7] =
@@ -41,43 +42,6 @@ pub(crate) const ASSUMPTIONS: &str = "Each result assumes one fault at a time, n
 pub(crate) const DELAYED_WRITES: &str = "A write that is delayed or retried in the network, as \
     when the holder is cut off from the storage, counts as a pause.";
 
-pub(crate) fn millis(time: Duration) -> u64 {
-    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
-}
-
-/// Formats milliseconds. It rounds down, so that a limit is never overstated.
-pub(crate) fn duration(millis: u64) -> String {
-    let (tenths, seconds, minutes) = (millis / 100 % 10, millis / 1000, millis / 60_000);
-    match seconds {
-        0 => format!("{millis} ms"),
-        1..100 if tenths > 0 => format!("{seconds}.{tenths} s"),
-        1..600 => format!("{seconds} s"),
-        600..3600 => format!("{minutes} min"),
-        3600..172_800 if minutes % 60 < 6 => format!("{} h", minutes / 60),
-        3600..172_800 => format!("{}.{} h", minutes / 60, minutes % 60 / 6),
-        _ => format!("{} days", seconds / 86_400),
-    }
-}
-
-/// Formats a time that the user chose, such as a lease, without rounding it.
-pub(crate) fn exact_duration(millis: u64) -> String {
-    match millis {
-        ..1_000 => format!("{millis} ms"),
-        _ if millis.is_multiple_of(3_600_000) => format!("{} h", millis / 3_600_000),
-        600_000.. if millis.is_multiple_of(60_000) => format!("{} min", millis / 60_000),
-        _ => format!("{} s", millis as f64 / 1e3),
-    }
-}
-
-/// Joins items as in "a, b and c".
-pub(crate) fn list<T: AsRef<str>>(items: impl IntoIterator<Item = T>) -> String {
-    let mut items: Vec<String> = items.into_iter().map(|item| item.as_ref().to_owned()).collect();
-    match items.pop() {
-        Some(last) if !items.is_empty() => format!("{} and {last}", items.join(", ")),
-        last => last.unwrap_or_default(),
-    }
-}
-
 /// The headings of the groups that [`evidence_group`] selects.
 pub(crate) const EVIDENCE_GROUPS: [&str; 3] =
     ["Measured on the real library", "Derived from its design", "Unknown"];
@@ -86,7 +50,7 @@ pub(crate) const EVIDENCE_GROUPS: [&str; 3] =
 pub(crate) fn evidence_group(limits: &LockLimits) -> usize {
     match limits.validation.as_deref() {
         Some(label) if label.starts_with("measured") => 0,
-        Some(super::evidence::UNKNOWN) => 2,
+        Some(UNKNOWN) => 2,
         _ => 1,
     }
 }
@@ -189,15 +153,4 @@ pub(crate) fn conditions<'a>(locks: impl IntoIterator<Item = &'a LockLimits>) ->
         }
     }
     notes
-}
-
-#[cfg(test)]
-mod tests {
-    use super::duration;
-
-    #[test]
-    fn durations_are_rounded_down() {
-        let formatted = [999, 19_999, 20_050, 339_900, 1_200_000, 7_875_000].map(duration);
-        assert_eq!(formatted, ["999 ms", "19.9 s", "20 s", "339 s", "20 min", "2.1 h"]);
-    }
 }

@@ -4,8 +4,8 @@
 //! that produce a matching configuration.
 
 use super::{CheckedConfiguration, bounds};
-use locklab_models::{MOST_NODES, model_checks};
-use locklab_protocols::model::ModelSize;
+use locklab_contract::model::ModelSize;
+use locklab_models::{MAX_NODES, model_checks};
 use locklab_scenarios::program;
 use std::collections::BTreeMap;
 
@@ -49,8 +49,7 @@ fn sizes() -> impl Iterator<Item = ModelSize> {
         clients.into_iter().map(move |clients| ModelSize { servers, clients })
     });
     // Besides them, the storage.
-    let fits =
-        |size: &ModelSize| size.servers.unwrap_or(3) + size.clients.unwrap_or(2) < MOST_NODES;
+    let fits = |size: &ModelSize| size.servers.unwrap_or(3) + size.clients.unwrap_or(2) < MAX_NODES;
     let mut all: Vec<ModelSize> = all.filter(fits).collect();
     all.sort_by_key(|size| {
         usize::from(size.servers.is_some()) + usize::from(size.clients.is_some())

@@ -2,7 +2,7 @@
 
 use super::words::after;
 use super::{CheckVerdict, CheckedConfiguration, CheckedGuarantee};
-use crate::terminal::{Terminal, TextStyle};
+use locklab_text::terminal::{Terminal, TextStyle};
 
 /// The widest name of a guarantee.
 const NAMES: usize = 16;

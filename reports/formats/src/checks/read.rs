@@ -1,23 +1,10 @@
 //! Reads a model-checking report. Validation is strict because its results are treated as proofs.
 
-use super::{CheckVerdict, CheckedConfiguration, CheckedGuarantee, ModelReport, SCHEMA};
-use locklab_protocols::contract::Guarantee;
-use locklab_protocols::spec::Goal;
-use serde::Deserialize;
+use super::{CheckVerdict, CheckedConfiguration, CheckedGuarantee, ModelReport, SCHEMA, upgrade};
+use crate::read::{ReadError, check_schema, schema_of};
+use locklab_contract::contract::Guarantee;
+use locklab_contract::goal::Goal;
 use std::collections::BTreeSet;
-use std::fmt;
-
-/// The reason why a text is not a report of checks.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ModelReportError(String);
-
-impl fmt::Display for ModelReportError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for ModelReportError {}
 
 impl ModelReport {
     /// Reads a report of checks back.
@@ -26,33 +13,16 @@ impl ModelReport {
     ///
     /// If the text is cut short, is no JSON, contradicts itself, or is another program's or
     /// version's.
-    pub fn from_json(text: &str) -> Result<Self, ModelReportError> {
-        #[derive(Deserialize)]
-        struct Label {
-            schema: Option<String>,
-        }
-        let broken =
-            |error: serde_json::Error| ModelReportError(crate::json_error::describe(&error));
-        let label: Label = serde_json::from_str(text).map_err(broken)?;
-        match label.schema.as_deref() {
-            Some(SCHEMA) => {}
-            Some(other) => {
-                let why = format!(
-                    "its schema is `{other}`; this version reads `{SCHEMA}`, as written by `check \
-                     --json`"
-                );
-                return Err(ModelReportError(why));
-            }
-            None => {
-                let why = format!("missing schema; expected `{SCHEMA}`");
-                return Err(ModelReportError(why));
-            }
-        }
-        let report: Self = serde_json::from_str(text).map_err(broken)?;
+    pub fn from_json(text: &str) -> Result<Self, ReadError> {
+        check_schema(&schema_of(text, SCHEMA)?, SCHEMA).map_err(|error| {
+            ReadError::Invalid(format!("{error}, as written by `check --json`"))
+        })?;
+        let mut report: Self = serde_json::from_str(text)?;
         if report.checks.is_empty() {
-            return Err(ModelReportError("it contains no checks".to_owned()));
+            return Err(ReadError::Invalid("it contains no checks".to_owned()));
         }
-        sound(&report.checks).map_err(ModelReportError)?;
+        sound(&report.checks)?;
+        report.checks.iter_mut().for_each(upgrade::check);
         Ok(report)
     }
 }
@@ -62,12 +32,12 @@ impl ModelReport {
 /// # Errors
 ///
 /// Returns the first error, with the check that it is about.
-pub(crate) fn sound(checks: &[CheckedConfiguration]) -> Result<(), String> {
+pub(crate) fn sound(checks: &[CheckedConfiguration]) -> Result<(), ReadError> {
     let mut seen = BTreeSet::new();
     for check in checks {
-        check.sound()?;
+        check.sound().map_err(ReadError::Invalid)?;
         if !seen.insert((&check.protocol, &check.about)) {
-            return Err(format!("it contains {} twice", check.name()));
+            return Err(ReadError::Invalid(format!("it contains {} twice", check.name())));
         }
     }
     Ok(())
@@ -138,7 +108,8 @@ impl CheckedGuarantee {
             return Err(format!("missing the reason why {guarantee} was not exercised"));
         }
         let has_reason = broken || *verdict == CheckVerdict::NotExercised;
-        if has_reason != reason.is_some() || (!broken && !story.is_empty()) {
+        let may_have_reason = *verdict == CheckVerdict::Unknown;
+        if (has_reason != reason.is_some() && !may_have_reason) || (!broken && !story.is_empty()) {
             return Err(format!("the verdict for {guarantee} does not match its counterexample"));
         }
         if *verdict != CheckVerdict::Exhausted && !untried.is_empty() {

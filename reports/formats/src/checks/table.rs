@@ -1,16 +1,21 @@
-//! The table with which `locklab check` starts: for each lock, whether fencing is safe.
+//! The table with which `locklab check` starts: for each lock, whether fencing is safe, and whether
+//! its calls complete.
+
+mod liveness;
 
 use super::{CheckVerdict, CheckedConfiguration, THEOREM};
-use crate::terminal::{Terminal, TextStyle, many};
+use liveness::Liveness;
+use locklab_contract::contract::specification::{Coverage, Specification};
+use locklab_contract::contract::{Fencing, Guarantee, Protocol};
+use locklab_contract::model::{Bounds, CrashingNodes, FENCING};
 use locklab_models::ModelCheck;
 use locklab_models::fencing::FencingModel;
-use locklab_protocols::contract::specification::{Coverage, Specification};
-use locklab_protocols::contract::{Fencing, Guarantee, Protocol};
-use locklab_protocols::model::{Bounds, CrashingNodes, FENCING};
+use locklab_text::terminal::{Terminal, TextStyle, many};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-const HEADINGS: [&str; 6] = ["lock", "fencing", "clients", "acquires", "faults", "states"];
+const HEADINGS: [&str; 7] =
+    ["lock", "fencing", "liveness", "clients", "acquires", "faults", "states"];
 
 const NO_ABANDONED_MESSAGES: &str =
     "no message arrives after its client has stopped waiting for it";
@@ -31,9 +36,10 @@ struct Row {
     /// Whether the lock issues tokens with its default settings; `None` if it is not a lock.
     has_tokens: Option<bool>,
     finding: Finding,
+    liveness: Liveness,
     /// The guarantees that have a counterexample with the default settings.
     violated: BTreeSet<String>,
-    /// The guarantees that have a counterexample in any configuration that expects none.
+    /// The safety guarantees that have a counterexample in any configuration that expects none.
     unexpected: BTreeSet<String>,
     notes: Vec<String>,
     /// The other settings with which fencing is known to be unsafe.
@@ -73,7 +79,9 @@ fn finding(checked: &CheckedConfiguration, fencing: Fencing) -> Finding {
     let holds = verdict(checked, Guarantee::NoLostUpdate) == Some(CheckVerdict::Exhausted);
     if has(CheckVerdict::Broken) {
         Finding::Unsafe
-    } else if has(CheckVerdict::Unknown) {
+    } else if has(CheckVerdict::Unknown)
+        || verdict(checked, Guarantee::Agreement) == Some(CheckVerdict::Unknown)
+    {
         Finding::Unknown
     } else if is_fenced && holds && checked.looked() {
         Finding::Safe
@@ -144,6 +152,7 @@ impl FencingTable {
         let (system, bounds) = (subject.system(), subject.bounds());
         let mut found = finding(checked, system.fencing);
         let row = self.row(&checked.protocol, has_tokens);
+        row.liveness.add(subject.variant(), checked);
         if let Some(variant) = subject.variant() {
             row.add_variant(variant, found != Finding::Nothing);
         } else {
@@ -167,12 +176,11 @@ impl FencingTable {
             row.covers_server_crash = row.covers_server_crash.max(Some(crashes));
         }
         let cells = [system.clients.to_string(), acquires.to_string(), faults];
-        row.add(checked, (found, rank), cells, restrictions(&bounds));
+        row.add(checked, found, rank, cells, restrictions(&bounds));
         self.add_coverage(subject);
     }
 
     /// Adds the rules that were exercised in a model of a lock that already has a row.
-    #[doc(hidden)]
     pub fn add_coverage(&mut self, subject: &dyn ModelCheck) {
         if let Some(coverage) = subject.system().lock.rule_coverage()
             && subject.watched().contains(&Guarantee::Agreement)
@@ -193,11 +201,34 @@ impl FencingTable {
             limit => (format!("all, up to {}", many(limit, "abandoned message")), Vec::new()),
         };
         let bounds = [model.clients().to_string(), "any".to_owned(), faults];
-        row.add(checked, (found, model.clients()), bounds, restrictions);
+        row.add(checked, found, model.clients(), bounds, restrictions);
+    }
+
+    /// Notes that the storage loses updates, whatever tokens a lock issues.
+    pub fn add_broken_storage(&mut self) {
+        for row in self.rows.iter_mut().filter(|row| row.has_tokens == Some(true)) {
+            row.finding = Finding::Unsafe;
+            row.unexpected.insert(Guarantee::NoLostUpdate.name().to_owned());
+        }
+    }
+
+    /// Adds a row for a product that has no tokens, from that of its algorithm.
+    pub fn add_product_without_tokens(&mut self, product: &str, algorithm: &str) {
+        let row = self.rows.iter().find(|row| row.lock == algorithm).cloned();
+        let Some(row) = row.filter(|_| self.rows.iter().all(|row| row.lock != product)) else {
+            return;
+        };
+        let notes = vec![format!("these are the results of `{algorithm}`")];
+        let (lock, has_tokens) = (product.to_owned(), Some(false));
+        self.rows.push(Row { lock, has_tokens, notes, specification: None, ..row });
+    }
+
+    /// Removes the row of a lock.
+    pub fn remove(&mut self, lock: &str) {
+        self.rows.retain(|row| row.lock != lock);
     }
 
     /// Adds a clause about a lock that already has a row.
-    #[doc(hidden)]
     pub fn add_note(&mut self, lock: &str, note: String) {
         self.row(lock, None).notes.push(note);
     }
@@ -208,6 +239,7 @@ impl FencingTable {
                 lock: lock.to_owned(),
                 has_tokens,
                 finding: Finding::Nothing,
+                liveness: Liveness::default(),
                 violated: BTreeSet::new(),
                 unexpected: BTreeSet::new(),
                 notes: Vec::new(),
@@ -228,21 +260,23 @@ impl FencingTable {
 
     /// Returns the table, followed by its notes.
     pub fn text(&self, terminal: &Terminal) -> String {
-        let cells: Vec<[String; 6]> = self.rows.iter().map(Row::cells).collect();
+        let cells: Vec<[String; 7]> = self.rows.iter().map(Row::cells).collect();
         let width = |column: usize| {
             cells.iter().map(|row| row[column].len()).fold(HEADINGS[column].len(), usize::max)
         };
-        let [lock, fencing, clients, acquires, faults, states] = std::array::from_fn(width);
-        let line = |cells: &[String; 6], style| {
-            let verdict = terminal.paint(style, &format!("{:fencing$}", cells[1]));
+        let [lock, fencing, liveness, clients, acquires, faults, states] =
+            std::array::from_fn(width);
+        let line = |cells: &[String; 7], styles: [TextStyle; 2]| {
+            let safe = terminal.paint(styles[0], &format!("{:fencing$}", cells[1]));
+            let live = terminal.paint(styles[1], &format!("{:liveness$}", cells[2]));
             format!(
-                "{:lock$}  {verdict}  {:>clients$}  {:>acquires$}  {:faults$}  {:>states$}\n",
-                cells[0], cells[2], cells[3], cells[4], cells[5]
+                "{:lock$}  {safe}  {live}  {:>clients$}  {:>acquires$}  {:faults$}  {:>states$}\n",
+                cells[0], cells[3], cells[4], cells[5], cells[6]
             )
         };
-        let mut text = line(&HEADINGS.map(str::to_owned), TextStyle::Plain);
+        let mut text = line(&HEADINGS.map(str::to_owned), [TextStyle::Plain; 2]);
         for (row, cells) in self.rows.iter().zip(&cells) {
-            text += &line(cells, row.verdict().1);
+            text += &line(cells, [row.verdict().1, row.liveness_verdict().1]);
         }
         text += "\n";
         for note in self.rows.iter().flat_map(Row::notes) {
@@ -256,14 +290,17 @@ impl Row {
     fn add(
         &mut self,
         checked: &CheckedConfiguration,
-        (finding, rank): (Finding, usize),
+        finding: Finding,
+        rank: usize,
         bounds: [String; 3],
         restrictions: Vec<&'static str>,
     ) {
-        // Whatever is violated, the lock does not work as its other results assume.
-        let finding =
-            if checked.unexpected_violations().count() > 0 { Finding::Unsafe } else { finding };
-        self.unexpected.extend(checked.unexpected_violations().map(str::to_owned));
+        // With any other violation, the lock does not work as its results about fencing assume.
+        let unexpected =
+            checked.unexpected_violations().filter(|it| *it != Guarantee::Progress.name());
+        let unexpected = Vec::from_iter(unexpected.map(str::to_owned));
+        let finding = if unexpected.is_empty() { finding } else { Finding::Unsafe };
+        self.unexpected.extend(unexpected);
         self.states = self.states.saturating_add(checked.states);
         self.finding = self.finding.max(finding);
         let rank = (finding, rank, checked.states);
@@ -302,14 +339,27 @@ impl Row {
         }
     }
 
-    fn cells(&self) -> [String; 6] {
+    fn liveness_verdict(&self) -> (&'static str, TextStyle) {
+        let is_lock = self.has_tokens.is_some() && self.lock != THEOREM;
+        if is_lock { self.liveness.verdict() } else { ("-", TextStyle::Plain) }
+    }
+
+    fn cells(&self) -> [String; 7] {
         let [clients, acquires, faults] = self.bounds.clone();
         let (lock, mut verdict) = (self.lock.clone(), self.verdict().0.to_owned());
         if !self.unexpected.is_empty() {
             verdict +=
                 &format!(" ({})", Vec::from_iter(self.unexpected.iter().cloned()).join(", "));
         }
-        [lock, verdict, clients, acquires, faults, self.states.to_string()]
+        [
+            lock,
+            verdict,
+            self.liveness_verdict().0.to_owned(),
+            clients,
+            acquires,
+            faults,
+            self.states.to_string(),
+        ]
     }
 
     fn notes(&self) -> Vec<String> {
@@ -356,6 +406,7 @@ impl Row {
             let variants = self.unsafe_with.join(", or with ");
             notes.push(format!("{}: fencing is UNSAFE with {variants}.", self.lock));
         }
+        notes.extend(self.liveness.note().map(|note| format!("{}: {note}.", self.lock)));
         notes
     }
 }

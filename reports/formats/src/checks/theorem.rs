@@ -1,9 +1,9 @@
 //! The result of checking the fencing theorem, in the form of any other check.
 
 use super::{CheckVerdict, CheckedConfiguration, CheckedGuarantee};
-use crate::terminal::many;
+use locklab_contract::contract::Guarantee;
 use locklab_models::fencing::{FencingModel, FencingReport};
-use locklab_protocols::contract::Guarantee;
+use locklab_text::terminal::many;
 
 /// The name of the fencing theorem on the command line and in reports.
 pub const THEOREM: &str = "theorem";

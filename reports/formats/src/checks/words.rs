@@ -1,20 +1,20 @@
 //! Describes the results of a search and the steps of a counterexample.
 
 use super::{CheckVerdict, CheckedConfiguration, CheckedGuarantee};
-use crate::terminal::many;
-use locklab_models::{ModelCheck, StepKind, StoryStep};
-use locklab_protocols::contract::{
+use locklab_contract::contract::{
     Completion, Event, HostEvent, LeaseEvent, LockEvent, Observation, Protocol, Sharing,
     StorageEvent, WorkEvent,
 };
-use locklab_protocols::id::NodeId;
+use locklab_contract::id::NodeId;
+use locklab_models::{ModelCheck, StepKind, StoryStep};
+use locklab_text::terminal::many;
 
 /// The name of the application's timer that separates its check from its write.
 const WRITE_TIMER: &str = "Write";
 
 impl CheckedGuarantee {
     /// Returns the verdict, without the reason for a violation.
-    pub fn word(&self) -> String {
+    pub(crate) fn word(&self) -> String {
         match self.verdict {
             CheckVerdict::Exhausted if self.untried.is_empty() => "holds within bounds".to_owned(),
             CheckVerdict::Exhausted => {
@@ -22,6 +22,7 @@ impl CheckedGuarantee {
             }
             CheckVerdict::NotExercised => "not exercised".to_owned(),
             CheckVerdict::Broken => format!("broken{}", after(self.story.len())),
+            CheckVerdict::Unknown if self.reason.is_some() => "unknown".to_owned(),
             CheckVerdict::Unknown => "unknown: the search did not finish".to_owned(),
         }
     }
@@ -29,7 +30,7 @@ impl CheckedGuarantee {
 
 impl CheckedConfiguration {
     /// Lists the bounds that pruned the search.
-    pub fn cut(&self) -> String {
+    pub(crate) fn cut(&self) -> String {
         if self.cuts.is_empty() {
             return "no step was pruned by these bounds".to_owned();
         }
@@ -38,7 +39,7 @@ impl CheckedConfiguration {
     }
 
     /// Returns the verdict on a guarantee in one line. An incomplete search never reads as a proof.
-    pub fn says(&self, judged: &CheckedGuarantee) -> String {
+    pub(crate) fn says(&self, judged: &CheckedGuarantee) -> String {
         let word = judged.word();
         match (judged.verdict, &judged.reason) {
             (_, Some(reason)) => format!("{word}: {reason}"),
@@ -56,13 +57,11 @@ pub(super) fn after(moves: usize) -> String {
 }
 
 /// Returns one line per step.
-#[doc(hidden)]
-pub fn moves(story: &[StoryStep]) -> Vec<String> {
+pub(crate) fn moves(story: &[StoryStep]) -> Vec<String> {
     story.iter().map(told).collect()
 }
 
 /// Like [`moves`]. For a semaphore, a step that changes the owners also counts the permits.
-#[doc(hidden)]
 pub fn moves_with_permits(story: &[StoryStep], sharing: Sharing) -> Vec<String> {
     moves_in(story, Wording { sharing, loses_disks: false })
 }
@@ -76,8 +75,8 @@ pub(super) struct Wording {
 
 impl Wording {
     pub(super) fn of(subject: &dyn ModelCheck) -> Self {
-        let lock = subject.system().lock;
-        Self { sharing: lock.semantics().sharing, loses_disks: lock.loses_disks() }
+        let system = subject.system();
+        Self { sharing: system.lock.semantics().sharing, loses_disks: system.loses_disks }
     }
 }
 
@@ -186,12 +185,12 @@ fn words(seen: &Observation) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use locklab_contract::contract::{Fencing, Guarantee};
+    use locklab_contract::family::Family;
+    use locklab_contract::model::{ModelConfig, ModelSize};
     use locklab_models::{Limits, ModelCheck};
-    use locklab_protocols::contract::{Fencing, Guarantee};
-    use locklab_protocols::family::Family;
     use locklab_protocols::locks::semaphore;
     use locklab_protocols::locks::ttl::Ttl;
-    use locklab_protocols::model::{ModelConfig, ModelSize};
 
     #[test]
     fn a_counterexample_shows_no_internals_of_the_application() {

@@ -3,14 +3,14 @@
 use super::drafts::{ArrowDraft, BandDraft, EndingDraft, Lanes, LeaderDraft, Span, TokenDraft};
 use super::moments::Moments;
 use super::{ArrowFate, Diagram};
-use locklab_protocols::contract::{
+use locklab_contract::contract::{
     Event, HostEvent, LeaseEvent, LockEvent, Observation, StorageEvent, WorkEvent,
 };
-use locklab_protocols::id::{ClientId, LockId, NodeId, Owner, ServerId, Token};
-use locklab_protocols::time::Time;
-use locklab_scenarios::sim::outcome::{Bites, Fate, TraceEvent};
-use locklab_scenarios::sim::trace::is_wire_message;
+use locklab_contract::id::{ClientId, LockId, NodeId, Owner, ServerId, Token};
+use locklab_contract::time::Time;
 use locklab_scenarios::story::message_label;
+use locklab_sim::outcome::{Fate, Hits, TraceEvent};
+use locklab_sim::trace::is_wire_message;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Follows a run and draws it. Lanes are nodes until the end, when they get their places.
@@ -54,7 +54,7 @@ struct Belief {
 impl DiagramBuilder {
     /// The diagram of a run with these faults, in the order of its plan: all of it, or what happens
     /// around these moments.
-    pub(super) fn new(faults: &[Bites], moments: Option<Moments>) -> Self {
+    pub(super) fn new(faults: &[Hits], moments: Option<Moments>) -> Self {
         let faults = faults.iter().enumerate().filter(|(_, fault)| fault.is_reported_by_nodes());
         let reported_by_nodes = faults.map(|(number, _)| number).collect();
         Self { moments, reported_by_nodes, ..Self::default() }
@@ -66,7 +66,7 @@ impl DiagramBuilder {
     }
 
     /// Takes the next happening.
-    pub(super) fn hear(&mut self, at: Time, what: &TraceEvent) {
+    pub(super) fn observe(&mut self, at: Time, what: &TraceEvent) {
         match what {
             TraceEvent::Seen(seen) => self.seen(at, seen),
             TraceEvent::Sent { from, to, .. } if !self.shows(at, at) => {
@@ -84,24 +84,24 @@ impl DiagramBuilder {
                 if fate == ArrowFate::Undelivered {
                     self.flying.entry((*from, *to, at)).or_default().push(position);
                 }
-                self.message(*from, *to, at, (None, fate), message);
+                self.message(*from, *to, at, None, fate, message);
             }
             TraceEvent::Delivered { from, to, message, sent } => {
-                self.delivered(at, (*from, *to, *sent), message);
+                self.delivered(at, *from, *to, *sent, message);
             }
             TraceEvent::Fired { node, .. } => {
                 self.nodes.insert(*node);
             }
             TraceEvent::Lead { leaders } => self.lead(at, leaders),
             TraceEvent::FaultBegins { fault, .. } if self.reported_by_nodes.contains(fault) => {}
-            TraceEvent::FaultBegins { fault, nodes, what } => {
+            TraceEvent::FaultBegins { fault, nodes, what, .. } => {
                 let begun = (at, nodes.clone(), what.clone());
                 self.faults.entry(*fault).or_default().push(begun);
             }
             TraceEvent::FaultEnds { fault } => {
                 let begun = self.faults.get_mut(fault).and_then(Vec::pop);
                 if let Some((from, nodes, text)) = begun {
-                    self.band(nodes, "fault", (from, at), text);
+                    self.band(nodes, "fault", from, at, text);
                 }
             }
         }
@@ -129,13 +129,12 @@ impl DiagramBuilder {
         since.is_some()
     }
 
-    fn delivered(&mut self, at: Time, link: (NodeId, NodeId, Time), message: &str) {
-        let (from, to, sent) = link;
+    fn delivered(&mut self, at: Time, from: NodeId, to: NodeId, sent: Time, message: &str) {
         if !self.shows(sent, at) {
             return;
         }
         let (text, messages) = (message_label(message), &self.messages);
-        let flying = self.flying.get_mut(&link).and_then(|flying| {
+        let flying = self.flying.get_mut(&(from, to, sent)).and_then(|flying| {
             let found = flying.iter().position(|sketch| messages[*sketch].text == text)?;
             Some(flying.remove(found))
         });
@@ -148,7 +147,7 @@ impl DiagramBuilder {
                 // Of what was sent at a moment that is not shown nobody knows if this is a copy.
                 let is_copy = self.shows(sent, sent) && !is_wire_message(message);
                 let fate = if is_copy { ArrowFate::Copy } else { ArrowFate::Delivered };
-                self.message(from, to, sent, (Some(at), fate), message);
+                self.message(from, to, sent, Some(at), fate, message);
             }
         }
     }
@@ -158,7 +157,8 @@ impl DiagramBuilder {
         from: NodeId,
         to: NodeId,
         sent: Time,
-        (arrived, fate): (Option<Time>, ArrowFate),
+        arrived: Option<Time>,
+        fate: ArrowFate,
         message: &str,
     ) {
         self.nodes.extend([from, to]);
@@ -166,13 +166,7 @@ impl DiagramBuilder {
         self.messages.push(ArrowDraft { from, to, sent, arrived, fate, text });
     }
 
-    fn band(
-        &mut self,
-        nodes: Vec<NodeId>,
-        kind: &'static str,
-        (from, to): (Time, Time),
-        text: String,
-    ) {
+    fn band(&mut self, nodes: Vec<NodeId>, kind: &'static str, from: Time, to: Time, text: String) {
         if self.shows(from, to) {
             self.bands.push(BandDraft { nodes, kind, from, to, text });
         }
@@ -183,7 +177,7 @@ impl DiagramBuilder {
         match (&seen.event, seen.node) {
             (Event::Lock(event), NodeId::Client(client)) => self.told(at, client, *event),
             (Event::Work(WorkEvent::Releases { lock }), NodeId::Client(client)) => {
-                self.believes_less(at, client, *lock, (1, "released"));
+                self.believes_less(at, client, *lock, 1, "released");
             }
             (Event::Lease(event), _) => self.leases(*event),
             (Event::LeaseEnded { lock, owner }, _) => {
@@ -225,7 +219,7 @@ impl DiagramBuilder {
                 self.token((client.into(), at, token, client, "granted"));
             }
             LockEvent::Lost { lock } => {
-                self.believes_less(at, client, lock, (u32::MAX, "lost"));
+                self.believes_less(at, client, lock, u32::MAX, "lost");
             }
             LockEvent::Refused { .. }
             | LockEvent::Released { .. }
@@ -238,7 +232,8 @@ impl DiagramBuilder {
         at: Time,
         client: ClientId,
         lock: LockId,
-        (grants, end): (u32, &'static str),
+        grants: u32,
+        end: &'static str,
     ) {
         let Some(belief) = self.believes.get_mut(&(client, lock)) else { return };
         belief.depth = belief.depth.saturating_sub(grants);
@@ -313,7 +308,7 @@ impl DiagramBuilder {
                     let held = self.believes.keys().filter(|(holder, _)| *holder == client);
                     let held: Vec<LockId> = held.map(|(_, lock)| *lock).collect();
                     for lock in held {
-                        self.believes_less(at, client, lock, (u32::MAX, "crashed"));
+                        self.believes_less(at, client, lock, u32::MAX, "crashed");
                     }
                 }
             }
@@ -326,7 +321,7 @@ impl DiagramBuilder {
                     self.leads.insert(server, at);
                 }
             }
-            HostEvent::Afflicted | HostEvent::Relieved | HostEvent::Healed => {}
+            HostEvent::FaultStarted | HostEvent::FaultEnded | HostEvent::Healed => {}
         }
     }
 
@@ -334,7 +329,7 @@ impl DiagramBuilder {
     fn rises(&mut self, at: Time, node: NodeId) {
         let Some((from, kind)) = self.standing.remove(&node) else { return };
         let text = if kind == "pause" { "is paused" } else { "is down" };
-        self.band(vec![node], kind, (from, at), format!("{node} {text}"));
+        self.band(vec![node], kind, from, at, format!("{node} {text}"));
     }
 
     /// The diagram of a run that ended, with a story of so many lines.
@@ -343,14 +338,14 @@ impl DiagramBuilder {
             self.rises(end, node);
         }
         for (client, lock) in self.believes.keys().copied().collect::<Vec<_>>() {
-            self.believes_less(end, client, lock, (u32::MAX, "open"));
+            self.believes_less(end, client, lock, u32::MAX, "open");
         }
         for ((lock, owner), from) in std::mem::take(&mut self.owns) {
             let (client, token) = (owner.client, None);
             self.accounts.push(Span { client, lock, from, to: end, token, end: "open" });
         }
         for (from, nodes, text) in std::mem::take(&mut self.faults).into_values().flatten() {
-            self.band(nodes, "fault", (from, end), text);
+            self.band(nodes, "fault", from, end, text);
         }
         self.lead(end, &[]);
         // A server without others leads nobody.

@@ -1,8 +1,8 @@
 //! Diagram elements recorded during a run. Lanes are assigned at the end, once all nodes are known.
 
 use super::{Arrow, ArrowFate, Band, Bar, LeaderBar, LeaseEnding, TokenLabel};
-use locklab_protocols::id::{ClientId, LockId, NodeId, ServerId, Token};
-use locklab_protocols::time::Time;
+use locklab_contract::id::{ClientId, LockId, NodeId, ServerId, Token};
+use locklab_contract::time::Time;
 use std::collections::BTreeSet;
 
 /// A token at a node: when, which, in whose hands, and on which occasion.

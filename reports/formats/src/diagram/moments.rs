@@ -1,9 +1,9 @@
 //! Selects the moments of a long run that its diagram shows.
 
 use super::narrow::window;
-use locklab_protocols::time::Time;
-use locklab_scenarios::sim::RunOutcome;
+use locklab_contract::time::Time;
 use locklab_scenarios::story::{LineKind, StoryLine};
+use locklab_sim::RunOutcome;
 
 /// The longest time before a line of the story in which its causes are looked for.
 const CAUSES: u64 = 2_000_000_000;

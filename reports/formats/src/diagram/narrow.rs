@@ -1,10 +1,10 @@
 //! Narrows a diagram to the relevant part of a run.
 
 use super::{Arrow, ArrowFate, Bar, Diagram, LeaseEnding};
-use locklab_protocols::time::Time;
+use locklab_contract::time::Time;
 use locklab_scenarios::recorded_run::RecordedRun;
-use locklab_scenarios::sim::outcome::TraceEvent;
 use locklab_scenarios::story::{LineKind, StoryLine};
+use locklab_sim::outcome::TraceEvent;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
@@ -34,7 +34,7 @@ impl Diagram {
     /// The part of the run around its breaks, with the messages that the story's lines come of.
     /// Without a break, the beginning.
     #[must_use]
-    pub fn narrowed(&self, story: &[StoryLine]) -> Self {
+    pub(crate) fn narrowed(&self, story: &[StoryLine]) -> Self {
         let (first, behind) = window(story);
         let lines = &story[first..behind];
         let told = || lines.iter().filter(|line| line.mark != LineKind::Fold);
@@ -42,7 +42,7 @@ impl Diagram {
         let to = told().map(|line| line.at.0).max().unwrap_or(self.to);
         let inside = |at: u64| (from..=to).contains(&at);
         let roots = roots(told(), &self.lanes);
-        let kept = self.causes(&roots, (from, to));
+        let kept = self.causes(&roots, from, to);
         let of_window = |arrow: &&Arrow| inside(arrow.sent) || arrow.arrived.is_some_and(inside);
         let in_window = self.messages.iter().filter(of_window).count();
         let breaks: Vec<u64> =
@@ -102,7 +102,7 @@ impl Diagram {
 
     /// The messages that these steps come of and that they sent, within a time; and those that
     /// did not get through.
-    fn causes(&self, roots: &BTreeSet<(usize, u64)>, (from, to): (u64, u64)) -> BTreeSet<usize> {
+    fn causes(&self, roots: &BTreeSet<(usize, u64)>, from: u64, to: u64) -> BTreeSet<usize> {
         // For each lane the messages that it sent, and those that it was handed, by their moments.
         let mut sent = vec![Vec::new(); self.lanes.len()];
         let mut handed = sent.clone();
@@ -205,7 +205,7 @@ pub(super) fn times_of_sending(run: &dyn RecordedRun, story: &[StoryLine]) -> Ra
     let told = told.map(|line| line.at.0);
     let (from, to) = (told.clone().min().unwrap_or(0), told.max().unwrap_or(u64::MAX));
     let mut earliest = from;
-    run.hear(&mut |event| {
+    run.for_each_event(&mut |event| {
         if let TraceEvent::Delivered { sent, .. } = event.what
             && sent.0 < earliest
             && event.at.0 >= from

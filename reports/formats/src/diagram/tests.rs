@@ -3,14 +3,14 @@
 use super::*;
 use locklab_scenarios::catalogue;
 use locklab_scenarios::registry::Registry;
-use locklab_scenarios::sim::Recording;
-use locklab_scenarios::sim::outcome::TraceEvent;
 use locklab_scenarios::story::{self, LineKind, StoryDetail};
+use locklab_sim::Recording;
+use locklab_sim::outcome::TraceEvent;
 
 /// A run of a lock in a scenario: its story, its diagram, and the part of it around the break.
 fn drawn(protocol: &str, scenario: &str) -> (Vec<StoryLine>, Diagram, Diagram) {
     let scenario = catalogue::find(scenario).expect("it is in the catalogue");
-    let lock = Registry::shelf().build(protocol, &scenario).expect("it is on the shelf");
+    let lock = Registry::builtin().build(protocol, &scenario).expect("it is built in");
     let outcome = lock.run(&scenario, 1, Recording::Everything);
     let story = story::tell(&outcome, StoryDetail::Brief);
     let whole = Diagram::of(&outcome, &story);
@@ -72,7 +72,7 @@ fn what_nodes_report_themselves_is_no_band_of_its_own() {
         [("ttl", "gc-pause-past-lease", "pause"), ("ttl", "holder-crash", "crash")]
     {
         let scenario = catalogue::find(scenario).expect("it is in the catalogue");
-        let lock = Registry::shelf().build(protocol, &scenario).expect("it is on the shelf");
+        let lock = Registry::builtin().build(protocol, &scenario).expect("it is built in");
         let mut outcome = lock.run(&scenario, 1, Recording::Everything);
         for traced in &mut outcome.trace {
             if let TraceEvent::FaultBegins { what, .. } = &mut traced.what {

@@ -1,7 +1,7 @@
 //! The envelope on a terminal: a bar for each lock.
 
 use super::{EnvelopeReport, EnvelopeRow};
-use crate::terminal::{Terminal, TextStyle};
+use locklab_text::terminal::{Terminal, TextStyle};
 use std::fmt::Write as _;
 
 /// The bars of an envelope: one chart for each kind of fault and measure, a line for each lock.
@@ -23,7 +23,7 @@ pub fn chart(envelope: &EnvelopeReport, terminal: &Terminal) -> String {
         let _ = writeln!(page, "{}\n", terminal.wrap(&format!("{} ...", over.about()), 0));
         let names = rows.iter().map(|row| row.protocol.chars().count()).max().unwrap_or(0);
         for row in rows {
-            page += &line(row, names, (envelope.seeds, terminal));
+            page += &line(row, names, envelope.seeds, terminal);
         }
         page.push('\n');
     }
@@ -43,7 +43,7 @@ pub fn chart(envelope: &EnvelopeReport, terminal: &Terminal) -> String {
     page
 }
 
-fn line(row: &EnvelopeRow, names: usize, (seeds, to): (u64, &Terminal)) -> String {
+fn line(row: &EnvelopeRow, names: usize, seeds: u64, to: &Terminal) -> String {
     let width = to.width.saturating_sub(names + 58).clamp(8, 40);
     let paint = if row.breaks_its_promise() { TextStyle::Bad } else { TextStyle::Plain };
     let bar = to.paint(paint, &bar(row, width));
@@ -75,7 +75,7 @@ fn bar(row: &EnvelopeRow, width: usize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::OwnAmount;
+    use super::super::OverrideAmount;
     use super::*;
 
     fn row(protocol: &str, tolerates: Option<u64>, breaks_at: Option<u64>) -> EnvelopeRow {
@@ -99,7 +99,7 @@ mod tests {
     #[test]
     fn every_outcome_has_a_line_of_its_own() {
         let promised = |promised, row: EnvelopeRow| EnvelopeRow { promised: Some(promised), ..row };
-        let own = |amount, held| Some(OwnAmount { amount, held: Some(held) });
+        let own = |amount, held| Some(OverrideAmount { amount, held: Some(held) });
         let again =
             EnvelopeRow { holds_again: vec![20_000], ..row("strange", Some(9_000), Some(9_050)) };
         let envelope = EnvelopeReport {

@@ -1,9 +1,10 @@
 //! The lease trade-off report, as text and as JSON (`locklab/leases/1`).
 
-use crate::ReplayCommands;
-use crate::advice::wording::{DELAYED_WRITES, duration, exact_duration, millis};
-use crate::terminal::{Terminal, TextStyle};
-use locklab_scenarios::envelope::{LeaseCost, LeaseTradeOff, MeasuredLease};
+use crate::advice::wording::DELAYED_WRITES;
+use locklab_limits::envelope::{LeaseRow, LeaseTime};
+use locklab_limits::wording::{duration, exact_duration, millis};
+use locklab_scenarios::gap::Gap;
+use locklab_text::terminal::{Terminal, TextStyle};
 use serde::{Deserialize, Serialize};
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -30,96 +31,9 @@ pub struct LeaseReport {
     pub yours: Option<u64>,
     /// One for each lock and lease.
     pub rows: Vec<LeaseRow>,
-}
-
-/// The benefit and the cost of one lease with one lock. All times are in milliseconds.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct LeaseRow {
-    /// The lock.
-    pub protocol: String,
-    /// The lease.
-    pub lease: u64,
-    /// The longest pause, at the worst timing, during which no other client is granted the lock.
-    pub tolerates: LeaseTime,
-    /// The shortest pause that gave two holders, if any did.
-    pub breaks_at: Option<u64>,
-    /// The longest time from the failure of the holder's machine to the next grant.
-    pub wait: LeaseTime,
-    /// The longest job that the row covers.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub job: Option<u64>,
-    /// The command that replays a run just beyond the tolerated pause.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub replay: Option<String>,
-}
-
-/// A measured time.
-#[derive(
-    Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema,
-)]
-#[serde(rename_all = "kebab-case")]
-pub enum LeaseTime {
-    /// A number of milliseconds.
-    Millis(u64),
-    /// Unbounded.
-    ForEver,
-    /// No run measured it.
-    #[default]
-    NotTested,
-}
-
-impl LeaseTime {
-    /// Returns the time in milliseconds, if it is finite.
-    pub fn millis(self) -> Option<u64> {
-        match self {
-            Self::Millis(time) => Some(time),
-            Self::ForEver | Self::NotTested => None,
-        }
-    }
-
-    /// Formats the time.
-    pub fn words(self) -> String {
-        match self {
-            Self::Millis(0) => "nothing".to_owned(),
-            Self::Millis(millis) => time(millis),
-            Self::ForEver => "forever".to_owned(),
-            Self::NotTested => "not tested".to_owned(),
-        }
-    }
-}
-
-impl LeaseRow {
-    /// Returns the row of a lock.
-    pub fn of(protocol: &str, found: &LeaseTradeOff) -> Self {
-        let tolerates = match (found.pause.tolerates, found.pause.breaks_at) {
-            _ if found.pause.stuck => LeaseTime::NotTested,
-            // Tolerating a pause of no length shows nothing.
-            (None | Some(0), None) => LeaseTime::NotTested,
-            (Some(u64::MAX), None) => LeaseTime::ForEver,
-            (held, _) => LeaseTime::Millis(held.unwrap_or_default()),
-        };
-        let wait = match found.wait {
-            LeaseCost::AtWorst(wait) => LeaseTime::Millis(millis(wait)),
-            LeaseCost::InVain => LeaseTime::ForEver,
-            LeaseCost::NotTested => LeaseTime::NotTested,
-        };
-        let (protocol, breaks_at) = (protocol.to_owned(), found.pause.breaks_at);
-        Self { protocol, lease: millis(found.lease), tolerates, breaks_at, wait, ..Self::default() }
-    }
-
-    /// Returns the row of a lock, with its job length and its replay command.
-    pub fn with_evidence(protocol: &str, found: &MeasuredLease) -> Self {
-        let replay = found.witness.as_ref().map(|witness| {
-            ReplayCommands::default().replay(&witness.trial.name(), protocol, witness.seed)
-        });
-        Self { job: Some(millis(found.job)), replay, ..Self::of(protocol, &found.trade_off) }
-    }
-}
-
-/// Formats milliseconds, rounding down.
-pub fn time(millis: u64) -> String {
-    duration(millis)
+    /// What was asked for and not done; omitted if empty.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub gaps: Vec<Gap>,
 }
 
 impl LeaseReport {
@@ -127,7 +41,7 @@ impl LeaseReport {
     pub fn new(seeds: u64, numbers: String, pause: Option<Duration>) -> Self {
         let version = env!("CARGO_PKG_VERSION").to_owned();
         let (schema, yours) = (SCHEMA.to_owned(), pause.map(millis));
-        Self { schema, version, seeds, numbers, yours, rows: Vec::new() }
+        Self { schema, version, seeds, numbers, yours, rows: Vec::new(), gaps: Vec::new() }
     }
 
     /// Returns the report as JSON.
@@ -138,12 +52,12 @@ impl LeaseReport {
     }
 
     /// Returns the rows, grouped by lock.
-    pub fn locks(&self) -> impl Iterator<Item = &[LeaseRow]> {
+    pub(crate) fn locks(&self) -> impl Iterator<Item = &[LeaseRow]> {
         self.rows.chunk_by(|one, other| one.protocol == other.protocol)
     }
 
     /// Returns the longest time of all rows, which sets the scale of the bars.
-    pub fn longest(&self) -> u64 {
+    pub(crate) fn longest(&self) -> u64 {
         let times = self.rows.iter().flat_map(|row| [row.tolerates, row.wait]);
         times.filter_map(LeaseTime::millis).max().unwrap_or(1).max(1)
     }
@@ -160,7 +74,7 @@ impl LeaseReport {
     }
 
     /// Returns the answer for the user's pause, from the rows of one lock.
-    pub fn answer(&self, rows: &[LeaseRow]) -> Option<String> {
+    pub(crate) fn answer(&self, rows: &[LeaseRow]) -> Option<String> {
         let (yours, pause) = (self.yours?, exact_duration(self.yours?));
         let Some(row) = self.shortest_fit(rows) else {
             let is_partial = rows.iter().any(|row| row.tolerates == LeaseTime::NotTested);
@@ -168,12 +82,12 @@ impl LeaseReport {
             return Some(format!("None of these leases{tested} tolerates pauses of {pause}."));
         };
         let limit = row.tolerates.millis().map_or_else(String::new, |limit| {
-            let margin = time(limit - yours);
-            format!(" while no pause exceeds {}, a margin of {margin}", time(limit))
+            let margin = duration(limit - yours);
+            format!(" while no pause exceeds {}, a margin of {margin}", duration(limit))
         });
         let cost = match row.wait {
             LeaseTime::Millis(wait) => {
-                format!(" After a holder crashes, other clients wait about {}.", time(wait))
+                format!(" After a holder crashes, other clients wait about {}.", duration(wait))
             }
             LeaseTime::ForEver => " After a holder crashes, other clients wait forever.".to_owned(),
             LeaseTime::NotTested => String::new(),

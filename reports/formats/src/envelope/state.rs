@@ -1,11 +1,11 @@
 //! The probes that an envelope has made so far, in a file.
 
-use locklab_protocols::contract::Guarantee;
-use locklab_scenarios::envelope::{GuaranteeCount, Probe, ScalableFault};
+use crate::read::{ReadError, check_schema};
+use locklab_contract::contract::Guarantee;
+use locklab_limits::envelope::{GuaranteeCount, Probe, ScalableFault};
 use locklab_scenarios::scenario::KnownLocks;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::fmt;
 
 const SCHEMA: &str = "locklab/envelope-state/1";
 
@@ -24,18 +24,6 @@ pub struct EnvelopeState {
     /// The probes.
     pub probes: BTreeMap<ProbeKey, Probe>,
 }
-
-/// The reason why a text is not a state, or not one that fits.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct EnvelopeStateError(String);
-
-impl fmt::Display for EnvelopeStateError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for EnvelopeStateError {}
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -113,27 +101,23 @@ impl EnvelopeState {
     /// # Errors
     ///
     /// If the text is truncated or invalid, or has another schema or other seeds.
-    pub fn from_json(text: &str, first_seed: u64, seeds: u64) -> Result<Self, EnvelopeStateError> {
-        let form: StateForm = serde_json::from_str(text)
-            .map_err(|error| EnvelopeStateError(crate::json_error::describe(&error)))?;
-        if form.schema != SCHEMA {
-            let what = format!("its schema is `{}`; this program reads `{SCHEMA}`", form.schema);
-            return Err(EnvelopeStateError(what));
-        }
+    pub fn from_json(text: &str, first_seed: u64, seeds: u64) -> Result<Self, ReadError> {
+        let form: StateForm = serde_json::from_str(text)?;
+        check_schema(&form.schema, SCHEMA)?;
         if (form.first_seed, form.seeds) != (first_seed, seeds) {
             let (first, count) = (form.first_seed, form.seeds);
             let what = format!(
                 "it has {count} seeds starting at {first}; expected {seeds} starting at \
                      {first_seed}"
             );
-            return Err(EnvelopeStateError(what));
+            return Err(ReadError::Invalid(what));
         }
         let mut state = Self { numbers: form.numbers, ..Self::new(first_seed, seeds) };
         for form in form.probes {
             let (key, probe) = form.checked(first_seed, seeds)?;
             if state.probes.insert(key.clone(), probe).is_some() {
                 let (protocol, over, amount) = key;
-                return Err(EnvelopeStateError(format!(
+                return Err(ReadError::Invalid(format!(
                     "it contains {protocol}, {over} {amount} twice"
                 )));
             }
@@ -151,9 +135,9 @@ impl CountForm {
 
 impl ProbeForm {
     /// Validates the probe.
-    fn checked(self, first_seed: u64, seeds: u64) -> Result<(ProbeKey, Probe), EnvelopeStateError> {
+    fn checked(self, first_seed: u64, seeds: u64) -> Result<(ProbeKey, Probe), ReadError> {
         let place = format!("{}, {} {}", self.protocol, self.over, self.amount);
-        let unfit = |what: &str| EnvelopeStateError(format!("{place}: {what}"));
+        let unfit = |what: &str| ReadError::Invalid(format!("{place}: {what}"));
         let over = ScalableFault::ALL.into_iter().find(|over| over.name() == self.over);
         let over = over.ok_or_else(|| unfit("unknown kind of fault"))?;
         let is_product = locklab_protocols::profiles::find(&self.protocol).is_some();

@@ -1,13 +1,13 @@
 //! The steps of a model as the events of a run.
 
+use locklab_contract::contract::{Event, HostEvent, Observation};
+use locklab_contract::id::{Incarnation, NodeId, ServerId};
+use locklab_contract::time::Time;
+use locklab_core::spec::Verdict;
 use locklab_models::{ExploredState, StepKind};
-use locklab_protocols::contract::{Event, HostEvent, Observation};
-use locklab_protocols::id::{Incarnation, NodeId, ServerId};
-use locklab_protocols::spec::Verdict;
-use locklab_protocols::time::Time;
-use locklab_scenarios::sim::RunOutcome;
-use locklab_scenarios::sim::measures::Measures;
-use locklab_scenarios::sim::outcome::{Coverage, Fate, TraceEntry, TraceEvent};
+use locklab_sim::RunOutcome;
+use locklab_sim::measures::Measures;
+use locklab_sim::outcome::{Coverage, Fate, TraceEntry, TraceEvent};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How far a step stands behind the one before it, in nanoseconds.
@@ -48,7 +48,7 @@ pub(super) fn of(nodes: &[NodeId], found: &ExploredState) -> RunOutcome {
             }
         }
         for (guarantee, reason) in &step.breaks {
-            verdicts.insert(*guarantee, Verdict::Broken { at, reason: reason.clone() });
+            verdicts.insert(*guarantee, Verdict::broken(at, reason));
         }
     }
     RunOutcome {
@@ -59,7 +59,7 @@ pub(super) fn of(nodes: &[NodeId], found: &ExploredState) -> RunOutcome {
         verdicts,
         goals: BTreeSet::new(),
         measures: Measures::default(),
-        bites: Vec::new(),
+        hits: Vec::new(),
         coverage: Coverage::default(),
         trace,
     }

@@ -1,12 +1,12 @@
 //! Tests that what can be seen of a model is what happens in it.
 
 use super::*;
+use locklab_contract::model::ModelSize;
 use locklab_models::model_checks;
-use locklab_protocols::model::ModelSize;
 use locklab_scenarios::registry::Registry;
 
 fn explorer(name: &str) -> Explorer {
-    let checks = model_checks(&Registry::shelf().descriptions(), ModelSize::default());
+    let checks = model_checks(&Registry::builtin().descriptions(), ModelSize::default());
     checks.iter().find(|one| one.protocol() == name).expect("it has a model").explorer()
 }
 
@@ -47,7 +47,7 @@ fn a_way_is_a_story_and_goes_on_past_the_break() {
 /// The explorer offers every step, also those that no search takes because something is broken.
 #[test]
 fn every_model_can_be_walked_through() {
-    let checks = model_checks(&Registry::shelf().descriptions(), ModelSize::default());
+    let checks = model_checks(&Registry::builtin().descriptions(), ModelSize::default());
     assert!(checks.len() > 20);
     let mut beyond = 0;
     for subject in checks {

@@ -4,23 +4,23 @@
 //! its diffs are easy to review.
 
 use super::gated_measure::{BaselineMeasure, GatedMeasure, Tolerances};
-use super::{Pair, version_1};
+use super::{Finding, Pair, upgrade};
 use crate::checks::CheckedConfiguration;
-use crate::report::{Report, ReportCell, ReportVerdict, Seeds};
-use locklab_protocols::contract::Guarantee;
-use locklab_scenarios::judge::WITNESS_SEEDS;
+use crate::read::{ReadError, check_schema, schema_of};
+use crate::report::{Report, ReportCell, ReportVerdict, ScenarioHash, Seeds};
+use locklab_contract::contract::Guarantee;
+use locklab_scenarios::judge::{Cause, WITNESS_SEEDS};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
 /// The name and the version of the format.
-pub const SCHEMA: &str = "locklab/baseline/2";
+pub(crate) const SCHEMA: &str = "locklab/baseline/2";
 
 /// The accepted results of a comparison.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Baseline {
-    /// `locklab/baseline/2`, or `locklab/baseline/1` if it was read from such a file.
+    /// Always [`SCHEMA`].
     pub schema: String,
     /// The version of Locklab that made it.
     pub version: String,
@@ -41,12 +41,27 @@ pub struct Baseline {
     /// The accepted results of each model checker configuration, if the report included any.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub models: Vec<BaselineModel>,
+    /// The disk syncs of each pair that uses a disk.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub syncs: Vec<BaselineSyncs>,
+    /// The violations of promises that the gate's searches found; `None` if nothing was searched.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub findings: Option<BTreeSet<Finding>>,
+    /// The guarantees that its runs checked. A pair may have violated any that was added later.
+    #[serde(default)]
+    pub guarantees: BTreeSet<Guarantee>,
 }
 
-/// The beginning of every version of the format.
-#[derive(Deserialize)]
-struct Label {
-    schema: Option<String>,
+/// The disk syncs of a protocol in a scenario.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct BaselineSyncs {
+    /// The protocol.
+    pub protocol: String,
+    /// The scenario.
+    pub scenario: String,
+    /// The syncs per grant, in thousandths.
+    pub per_grant: BaselineMeasure,
 }
 
 /// A scenario that is run.
@@ -55,8 +70,8 @@ struct Label {
 pub struct BaselineScenario {
     /// Its name.
     pub name: String,
-    /// The hash of its text.
-    pub hash: String,
+    /// The hash of its settings.
+    pub hash: ScenarioHash,
     /// The path of its file relative to the baseline; `None` for a built-in scenario.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
@@ -70,9 +85,9 @@ pub struct BaselinePair {
     pub protocol: String,
     /// The scenario.
     pub scenario: String,
-    /// The number of runs, which a comparison chooses per pair; absent in older baselines.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub runs: Option<u64>,
+    /// The number of runs, which a comparison chooses per pair.
+    #[serde(default)]
+    pub runs: u64,
     /// The result for each guarantee, except those that were neither exercised nor expected to be.
     pub cells: BTreeMap<Guarantee, BaselineCell>,
     /// The metrics. Undefined ones, such as a latency without any grant, are omitted.
@@ -97,6 +112,9 @@ pub struct BaselineCell {
     /// True if it is promised there.
     #[serde(default, skip_serializing_if = "is_false")]
     pub promised: bool,
+    /// The worst cause of the violation of a promise, or of any other that the faults do not explain.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<Cause>,
 }
 
 /// The known results of a configuration of the model checker.
@@ -127,25 +145,7 @@ fn is_false(truth: &bool) -> bool {
     !truth
 }
 
-/// The reason why a text is not a baseline.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct BaselineError(String);
-
-impl fmt::Display for BaselineError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for BaselineError {}
-
 impl BaselinePair {
-    /// Returns its number of runs. An older baseline omits it, but its cells count those runs.
-    pub(super) fn recorded_runs(&self, seeds: Seeds) -> u64 {
-        let counted = self.cells.values().map(|cell| cell.counted_runs(seeds));
-        self.runs.unwrap_or_else(|| counted.fold(seeds.at_least.unwrap_or(seeds.count), u64::max))
-    }
-
     pub(super) fn key(&self) -> Pair<'_> {
         (&self.protocol, &self.scenario)
     }
@@ -159,7 +159,30 @@ impl BaselineCell {
             broken: cell.broken_runs,
             seed: cell.first_broken_seed,
             promised: cell.promised,
+            cause: (cell.broken_runs > 0 && cell.promised || cell.cause() != Cause::Scenario)
+                .then(|| cell.cause()),
         }
+    }
+}
+
+impl BaselineSyncs {
+    /// Returns nothing for a report without any sync, which may not have counted them.
+    fn all_of(report: &Report) -> Vec<Self> {
+        let has_syncs = report.measures.iter().any(|row| !row.by_run.syncs.is_empty());
+        if !has_syncs || report.is_of_processes() {
+            return Vec::new();
+        }
+        let rows = report.measures.iter();
+        let rows = rows.filter(|row| row.by_run.disk_writes.iter().any(|writes| *writes > 0));
+        rows.filter_map(|row| {
+            let (protocol, scenario) = (row.protocol.clone(), row.scenario.clone());
+            Some(Self { protocol, scenario, per_grant: GatedMeasure::Syncs.of(row)? })
+        })
+        .collect()
+    }
+
+    pub(super) fn key(&self) -> Pair<'_> {
+        (&self.protocol, &self.scenario)
     }
 }
 
@@ -204,7 +227,7 @@ impl Baseline {
             }
         }
         let pairs = report.measures.iter().map(|row| BaselinePair {
-            runs: Some(row.runs),
+            runs: row.runs,
             protocol: row.protocol.clone(),
             scenario: row.scenario.clone(),
             cells: cells
@@ -222,6 +245,9 @@ impl Baseline {
             scenarios: report.scenarios.iter().map(scenario).collect(),
             pairs: pairs.collect(),
             models: BaselineModel::all_of(report),
+            syncs: BaselineSyncs::all_of(report),
+            findings: None,
+            guarantees: Guarantee::ALL.into(),
         }
     }
 
@@ -232,9 +258,11 @@ impl Baseline {
 
     /// Returns true if a text is a baseline in a version of the format that cannot be read.
     pub fn is_of_another_version(text: &str) -> bool {
-        let schema = serde_json::from_str(text).ok().and_then(|label: Label| label.schema);
-        let is_known = |schema: &str| [SCHEMA, version_1::SCHEMA].contains(&schema);
-        schema.is_some_and(|schema| !is_known(&schema) && schema.starts_with("locklab/baseline/"))
+        schema_of(text, SCHEMA).is_ok_and(|schema| {
+            schema.starts_with("locklab/baseline/")
+                && schema != SCHEMA
+                && !upgrade::accepts(&schema)
+        })
     }
 
     /// Reads a baseline.
@@ -243,22 +271,14 @@ impl Baseline {
     ///
     /// Fails if the text is truncated, is not a baseline, has an unknown version, or is
     /// inconsistent.
-    pub fn from_json(text: &str) -> Result<Self, BaselineError> {
-        let broken = |error: serde_json::Error| BaselineError(crate::json_error::describe(&error));
-        let label: Label = serde_json::from_str(text).map_err(broken)?;
-        match label.schema.as_deref() {
-            Some(SCHEMA | version_1::SCHEMA) => {}
-            Some(other) => {
-                let what = format!("its schema is `{other}`; this version reads `{SCHEMA}`");
-                return Err(BaselineError(what));
-            }
-            None => {
-                let what = format!("missing schema; expected `{SCHEMA}`");
-                return Err(BaselineError(what));
-            }
+    pub fn from_json(text: &str) -> Result<Self, ReadError> {
+        let schema = schema_of(text, SCHEMA)?;
+        if !upgrade::accepts(&schema) {
+            check_schema(&schema, SCHEMA)?;
         }
-        let baseline = super::syncs::parse_baseline(text).map_err(broken)?;
-        baseline.checked().map_err(BaselineError)?;
+        let mut baseline: Self = serde_json::from_str(text)?;
+        upgrade::content(&mut baseline);
+        baseline.checked().map_err(ReadError::Invalid)?;
         Ok(baseline)
     }
 
@@ -286,9 +306,7 @@ impl Baseline {
             }
             for (guarantee, cell) in &pair.cells {
                 let counted = cell.counted_runs(self.seeds)..=count;
-                if !cell.can_be(self.seeds)
-                    || pair.runs.is_some_and(|runs| !counted.contains(&runs))
-                {
+                if !cell.can_be(self.seeds) || !counted.contains(&pair.runs) {
                     return Err(format!("inconsistent data for {guarantee} of {place}"));
                 }
             }
@@ -311,6 +329,11 @@ impl Baseline {
 }
 
 impl BaselineCell {
+    /// The worst cause that it accepts; `None` for a known bug whose cause was not recorded.
+    pub(super) fn accepted_cause(&self) -> Option<Cause> {
+        self.cause.or((!self.promised || self.broken == 0).then_some(Cause::Scenario))
+    }
+
     /// Returns true if its only violation is an extra run with a witness seed, outside `seeds`.
     fn is_witness(&self, seeds: Seeds) -> bool {
         self.broken == 1
@@ -323,7 +346,7 @@ impl BaselineCell {
     }
 
     /// The number of runs with these seeds in which the guarantee held or was violated.
-    fn counted_runs(&self, seeds: Seeds) -> u64 {
+    pub(super) fn counted_runs(&self, seeds: Seeds) -> u64 {
         self.held.saturating_add(self.sampled_violations(seeds))
     }
 

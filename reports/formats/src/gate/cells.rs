@@ -6,11 +6,17 @@ use super::change::{BaselineChange, ChangeReason, REQUIRED};
 use super::evidence::{Difference, Evidence, Rate};
 use crate::report::ReportCell;
 use crate::report::ReportVerdict::{self, Broken, Held, NotExercised, Unknown};
-use locklab_protocols::contract::Guarantee;
+use locklab_contract::contract::Guarantee;
 
 /// The result of a guarantee that a baseline omits.
-const OMITTED: BaselineCell =
-    BaselineCell { verdict: NotExercised, held: 0, broken: 0, seed: None, promised: false };
+const OMITTED: BaselineCell = BaselineCell {
+    verdict: NotExercised,
+    held: 0,
+    broken: 0,
+    seed: None,
+    promised: false,
+    cause: None,
+};
 
 /// Returns the differences in one guarantee. `is` is the report's cell, if it has one.
 pub(super) fn differences(
@@ -18,7 +24,8 @@ pub(super) fn differences(
     guarantee: Guarantee,
     is: Option<&ReportCell>,
 ) -> Vec<Difference> {
-    let change = |why| BaselineChange::of(pair.was.key(), guarantee.name(), why);
+    let change =
+        |why| BaselineChange::of(&pair.was.protocol, &pair.was.scenario, guarantee.name(), why);
     let was = pair.was.cells.get(&guarantee);
     let Some(is) = is else {
         let missing = |was: &BaselineCell| {
@@ -28,7 +35,7 @@ pub(super) fn differences(
         };
         return Vec::from_iter(was.filter(|was| was.verdict != NotExercised).map(missing));
     };
-    if pair.baseline.predates(guarantee.name()) {
+    if !pair.baseline.guarantees.contains(&guarantee) {
         return Vec::from_iter(of_newer_guarantee(is).map(Difference::from));
     }
     let cell = ComparedCell { pair, was: was.unwrap_or(&OMITTED), is };
@@ -62,7 +69,10 @@ impl ComparedCell<'_> {
         let is_real_harm = pair.baseline.processes && is.guarantee != Guarantee::Progress.name();
         let is_demanded = is.is_complaint() && !pair.baseline.processes;
         match (was.verdict, is.verdict) {
-            (Broken, Broken) => None,
+            (Broken, Broken) => {
+                let is_new = was.accepted_cause().is_some_and(|known| is.cause() > known);
+                is_new.then_some(ChangeReason::Breaks)
+            }
             (_, Broken) if is.is_alarm() || was_promised || is_real_harm => {
                 Some(ChangeReason::Breaks)
             }
@@ -130,14 +140,17 @@ impl ComparedCell<'_> {
     fn change(&self, why: ChangeReason) -> BaselineChange {
         let Self { pair, was, is } = self;
         let before = describe(was.verdict, was.held, was.broken, pair.runs().0);
-        let change =
-            BaselineChange::of(pair.was.key(), &is.guarantee, why).between(before, found(is));
+        let change = BaselineChange::of(&pair.was.protocol, &pair.was.scenario, &is.guarantee, why)
+            .between(before, found(is));
         let undecided = is.first_unknown.as_ref().or(is.first_not_exercised.as_ref());
         let replay = || is.replay.clone().or_else(|| pair.replay(undecided?.seed));
         match why {
             ChangeReason::Blind => change
                 .noted("the lock was fixed, or the scenario no longer triggers the violation")
                 .replayed(was.seed.and_then(|seed| pair.replay(seed))),
+            ChangeReason::Breaks if was.verdict == Broken => {
+                change.noted(format!("it has a new cause: {}", is.reason)).replayed(replay())
+            }
             ChangeReason::Unknown | ChangeReason::NotExercised => {
                 change.noted(is.reason.clone()).replayed(replay())
             }
@@ -153,7 +166,7 @@ pub(super) fn of_new_cell(is: &ReportCell) -> Option<BaselineChange> {
         Broken => ChangeReason::Breaks,
         Held | Unknown => ChangeReason::New,
     };
-    let change = BaselineChange::of((&is.protocol, &is.scenario), &is.guarantee, why);
+    let change = BaselineChange::of(&is.protocol, &is.scenario, &is.guarantee, why);
     Some(change.between("not in the baseline", found(is)).replayed(is.replay.clone()))
 }
 
@@ -166,7 +179,7 @@ fn of_newer_guarantee(is: &ReportCell) -> Option<BaselineChange> {
 /// The violation of a required guarantee.
 pub(super) fn of_required(is: &ReportCell) -> BaselineChange {
     let change =
-        BaselineChange::of((&is.protocol, &is.scenario), &is.guarantee, ChangeReason::Breaks);
+        BaselineChange::of(&is.protocol, &is.scenario, &is.guarantee, ChangeReason::Breaks);
     change.between(REQUIRED, found(is)).replayed(is.replay.clone())
 }
 

@@ -87,7 +87,7 @@ pub struct BaselineChange {
 }
 
 impl BaselineChange {
-    pub(super) fn of((protocol, scenario): (&str, &str), what: &str, why: ChangeReason) -> Self {
+    pub(super) fn of(protocol: &str, scenario: &str, what: &str, why: ChangeReason) -> Self {
         Self {
             why,
             protocol: Some(protocol.to_owned()),
@@ -116,7 +116,7 @@ impl BaselineChange {
     }
 
     fn whole(why: ChangeReason) -> Self {
-        let mut change = Self::of(("", ""), "", why);
+        let mut change = Self::of("", "", "", why);
         (change.protocol, change.scenario, change.what) = (None, None, None);
         change
     }
@@ -139,6 +139,14 @@ impl BaselineChange {
 
     pub(super) fn version(was: &str, is: &str) -> Self {
         Self::whole(ChangeReason::Text).between(format!("version {was}"), format!("version {is}"))
+    }
+
+    /// Reports that a change to a scenario would go unnoticed, because its hashes have two versions.
+    pub(super) fn matched_by_name() -> Self {
+        let change = Self::whole(ChangeReason::Text);
+        change
+            .between("scenario hashes of another release", "matched by name")
+            .noted("changes to scenario definitions are not listed until the baseline is updated")
     }
 
     pub(super) fn scenario_text(scenario: &str) -> Self {

@@ -14,7 +14,10 @@ const RATE_LEVEL: f64 = 0.02;
 const COST_LEVEL: f64 = 0.005;
 
 /// Fewer runs than this can show only a drastic change.
-pub(super) const FEW_RUNS: u64 = 10;
+const FEW_RUNS: u64 = 10;
+
+/// The number of runs after which a simulated lock is no longer suspected.
+pub const MAX_RUNS: u64 = 60;
 
 /// What supports a difference.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -59,8 +62,9 @@ impl Difference {
     /// Returns the change to report if the runs can neither confirm nor dismiss it.
     pub(super) fn undecided(&self) -> Option<BaselineChange> {
         let (before, now) = self.runs;
-        let is_open =
-            before < FEW_RUNS || now < FEW_RUNS && self.is_suspect() || self.p_value() < 0.001;
+        // Among thousands of comparisons, a few are this extreme by chance even after all runs.
+        let is_extreme = self.p_value() < 0.001 && now < MAX_RUNS;
+        let is_open = before < FEW_RUNS || now < FEW_RUNS && self.is_suspect() || is_extreme;
         let note = format!("undecided; runs in the baseline: {before}, now: {now}");
         is_open
             .then(|| BaselineChange { why: ChangeReason::Moved, ..self.change.clone() }.noted(note))
@@ -166,7 +170,7 @@ mod tests {
     #[test]
     fn a_difference_needs_more_evidence_among_many_comparisons() {
         let confirmed = |suspicious: usize, unchanged: usize| {
-            let change = BaselineChange::of(("a", "b"), "progress", ChangeReason::RateMoved);
+            let change = BaselineChange::of("a", "b", "progress", ChangeReason::RateMoved);
             let with = |p| Difference { evidence: Evidence::Rate(p), ..change.clone().into() };
             let all = [vec![with(0.001); suspicious], vec![with(0.6); unchanged]].concat();
             Assessment::of(all, 0).confirmed.len()

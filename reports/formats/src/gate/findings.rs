@@ -1,21 +1,10 @@
-//! The violations that the gate's searches have found.
-//!
-//! [`Baseline`](super::Baseline) is frozen, so the file has these under a key of their own.
+//! The violations that the gate's searches have found, and the faults that they need.
 
-use locklab_protocols::contract::Guarantee;
+use locklab_contract::contract::Guarantee;
+use locklab_scenarios::registry::RegisteredLock;
+use locklab_scenarios::search::standard::{Failure, Scope};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
-
-/// The key in the file.
-pub(super) const FINDINGS: &str = "findings";
-
-/// The violations of promises that a baseline accepts.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Findings {
-    /// `None` if nothing was searched, as in the baseline of an earlier release.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    findings: Option<BTreeSet<Finding>>,
-}
 
 /// A violated promise, identified by the search that found it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -24,33 +13,78 @@ pub struct Finding {
     pub(super) protocol: String,
     pub(super) search: String,
     pub(super) guarantee: Guarantee,
+    /// The kinds of fault without which no run violates it; empty if it needs no fault.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    faults: Option<BTreeSet<String>>,
+}
+
+/// What a baseline says about a finding.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Excuse {
+    /// It is a known bug.
+    Accepted,
+    /// It needs no fault, and the cause of the known bug was not recorded.
+    UnknownCause,
+    /// It also occurs without the faults that the known bug needs.
+    OtherCause,
+    /// The baseline has no such bug.
+    NotFound,
+    /// The baseline has no searches.
+    NotSearched,
 }
 
 impl Finding {
-    /// Identifies a violation.
+    /// Identifies a violation, with no cause.
     pub fn new(lock: &str, search: &str, guarantee: Guarantee) -> Self {
-        Self { protocol: lock.to_owned(), search: search.to_owned(), guarantee }
-    }
-}
-
-impl Findings {
-    /// Reads them from a text that [`Baseline::from_json`](super::Baseline::from_json) accepts.
-    pub fn from_json(baseline: &str) -> Self {
-        serde_json::from_str(baseline).unwrap_or_default()
+        Self { protocol: lock.to_owned(), search: search.to_owned(), guarantee, faults: None }
     }
 
-    /// Records the results of one search, which may be none.
-    pub fn record(&mut self, found: impl IntoIterator<Item = Finding>) {
-        self.findings.get_or_insert_default().extend(found);
+    /// Adds the kinds of fault that its failures need, which it finds by running them again.
+    #[must_use]
+    pub fn with_cause(self, lock: &RegisteredLock, failures: &[Failure]) -> Self {
+        let mut faults = BTreeSet::new();
+        for failure in failures {
+            if failure.persists(lock, |kind| !faults.contains(kind)) {
+                let needed = failure.needed_faults(lock, &faults);
+                if needed.is_empty() {
+                    return Self { faults: Some(BTreeSet::new()), ..self };
+                }
+                faults.extend(needed);
+            }
+        }
+        Self { faults: Some(faults), ..self }
     }
 
-    /// Returns true if any search was recorded.
-    pub fn are_recorded(&self) -> bool {
-        self.findings.is_some()
+    /// Returns the entry of a baseline that has the same lock, search and guarantee.
+    pub fn among<'a>(&self, known: &'a BTreeSet<Self>) -> Option<&'a Self> {
+        known.iter().find(|it| {
+            (&it.protocol, &it.search, it.guarantee)
+                == (&self.protocol, &self.search, self.guarantee)
+        })
     }
 
-    /// Returns true if this violation was recorded.
-    pub fn contains(&self, finding: &Finding) -> bool {
-        self.findings.as_ref().is_some_and(|all| all.contains(finding))
+    /// Tests whether a baseline's findings excuse these failures, by running them without the faults
+    /// of the known bug.
+    pub fn excuse(
+        &self,
+        known: Option<&BTreeSet<Self>>,
+        lock: &RegisteredLock,
+        failures: &[Failure],
+    ) -> Excuse {
+        let Some(known) = known else { return Excuse::NotSearched };
+        let Some(known) = self.among(known) else { return Excuse::NotFound };
+        let persists =
+            |keeps: &dyn Fn(&str) -> bool| failures.iter().any(|it| it.persists(lock, keeps));
+        // The name of a row already stands for its kinds of fault.
+        let is_random = self.search == Scope::Random.name();
+        match &known.faults {
+            None if persists(&|_| false) => Excuse::UnknownCause,
+            Some(faults)
+                if !faults.is_empty() && persists(&|kind| is_random && !faults.contains(kind)) =>
+            {
+                Excuse::OtherCause
+            }
+            _ => Excuse::Accepted,
+        }
     }
 }

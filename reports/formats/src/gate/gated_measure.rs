@@ -1,7 +1,7 @@
 //! The metrics that the gate compares, and their tolerances.
 
 use crate::report::{Amount, ReportMeasures, ReportRuns};
-use locklab_scenarios::judge::estimate::ratio;
+use locklab_comparison::estimate::ratio;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -23,6 +23,10 @@ pub enum GatedMeasure {
     Messages,
     /// Disk writes per grant, in thousandths.
     DiskWrites,
+    /// Disk syncs per grant, in thousandths, with the tolerance of disk writes. A baseline lists
+    /// them apart from the metrics of its pairs.
+    #[serde(skip)]
+    Syncs,
     /// The median time from the heal to the first grant, in nanoseconds.
     Recovery,
 }
@@ -78,8 +82,8 @@ impl Default for Tolerances {
 const NEARLY_NOTHING: u64 = 50_000_000;
 
 impl GatedMeasure {
-    /// All of them.
-    pub const ALL: [Self; 7] = [
+    /// The metrics that a baseline has in its pairs.
+    pub(crate) const OF_PAIRS: [Self; 7] = [
         Self::Grants,
         Self::WaitMedian,
         Self::WaitP99,
@@ -90,7 +94,7 @@ impl GatedMeasure {
     ];
 
     /// Its name.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Grants => "grants",
             Self::WaitMedian => "wait-median",
@@ -98,12 +102,13 @@ impl GatedMeasure {
             Self::Availability => "availability",
             Self::Messages => "messages",
             Self::DiskWrites => "disk-writes",
+            Self::Syncs => "syncs",
             Self::Recovery => "recovery",
         }
     }
 
     /// Returns the value in a report; `None` if it is undefined.
-    pub fn of(self, row: &ReportMeasures) -> Option<BaselineMeasure> {
+    pub(crate) fn of(self, row: &ReportMeasures) -> Option<BaselineMeasure> {
         let amount =
             |amount: Amount| BaselineMeasure { value: amount.value, within: amount.within };
         let waits = row.acquire_latency;
@@ -124,6 +129,10 @@ impl GatedMeasure {
             Self::Availability => row.availability_permille.map(amount),
             Self::Messages => row.messages_per_grant_permille.map(amount),
             Self::DiskWrites => row.disk_writes_per_grant_permille.map(amount),
+            Self::Syncs => {
+                let runs = syncs(&row.by_run).zip(row.by_run.grants.iter().copied());
+                ratio(&Vec::from_iter(runs)).map(Amount::from).map(amount)
+            }
             Self::Recovery => row.recovery.map(|recovery| BaselineMeasure {
                 value: recovery.p50,
                 within: row.recovery_middle_run,
@@ -133,6 +142,7 @@ impl GatedMeasure {
 
     /// Returns its value in each run that has one, with the run's seed, in ascending order.
     pub(super) fn sorted_samples(self, runs: &ReportRuns) -> Vec<(u64, u64)> {
+        let syncs = Vec::from_iter(syncs(runs));
         let value = |run: usize| {
             let permille = |part: &[u64], whole: &[u64]| {
                 part.get(run)?.saturating_mul(1000).checked_div(*whole.get(run)?)
@@ -144,6 +154,7 @@ impl GatedMeasure {
                 Self::Availability => permille(&runs.served, &runs.waited),
                 Self::Messages => permille(&runs.messages, &runs.grants),
                 Self::DiskWrites => permille(&runs.disk_writes, &runs.grants),
+                Self::Syncs => permille(&syncs, &runs.grants),
                 Self::Recovery => *runs.recovery.get(run)?,
             }
         };
@@ -160,7 +171,7 @@ impl GatedMeasure {
 
     /// Returns all metrics that are defined for a pair.
     pub(super) fn all_of(row: &ReportMeasures) -> BTreeMap<Self, BaselineMeasure> {
-        Self::ALL.into_iter().filter_map(|gauge| Some((gauge, gauge.of(row)?))).collect()
+        Self::OF_PAIRS.into_iter().filter_map(|metric| Some((metric, metric.of(row)?))).collect()
     }
 
     pub(super) fn more_is_worse(self) -> bool {
@@ -178,7 +189,7 @@ impl GatedMeasure {
             Self::WaitP99 => share(tolerances.wait_p99).max(NEARLY_NOTHING),
             Self::Availability => u64::from(tolerances.availability) * 10,
             Self::Messages => share(tolerances.messages),
-            Self::DiskWrites => share(tolerances.disk_writes),
+            Self::DiskWrites | Self::Syncs => share(tolerances.disk_writes),
             Self::Recovery => share(tolerances.recovery).max(NEARLY_NOTHING),
         }
     }
@@ -191,9 +202,16 @@ impl GatedMeasure {
                 format!("{} s", milli(value / 1_000_000))
             }
             Self::Availability => format!("{}.{} %", value / 10, value % 10),
-            Self::Messages | Self::DiskWrites => format!("{} per grant", milli(value)),
+            Self::Messages | Self::DiskWrites | Self::Syncs => {
+                format!("{} per grant", milli(value))
+            }
         }
     }
+}
+
+/// The syncs of each run. A report omits the column if all are zero.
+fn syncs(runs: &ReportRuns) -> impl Iterator<Item = u64> {
+    (0..runs.grants.len()).map(|run| runs.syncs.get(run).copied().unwrap_or_default())
 }
 
 impl fmt::Display for GatedMeasure {

@@ -3,31 +3,20 @@
 //! A baseline records each metric with its confidence interval and its number of runs. For a mean,
 //! these give the standard error. For a quantile, they give the number of runs beyond each bound.
 
+use super::ComparedPair;
 use super::change::{BaselineChange, ChangeReason};
 use super::evidence::{Difference, Evidence, Rate, t_tail};
 use super::gated_measure::{BaselineMeasure, GatedMeasure};
-use super::{ComparedPair, syncs};
-use locklab_scenarios::judge::estimate::{runs_beyond_median_bound, t_permille};
+use locklab_comparison::estimate::{runs_beyond_median_bound, t_permille};
 
-/// Returns the difference in a metric, unless it is within the tolerance.
-pub(super) fn difference(pair: &ComparedPair<'_>, metric: GatedMeasure) -> Option<Difference> {
-    compare(pair, metric.name(), metric, *pair.was.measures.get(&metric)?)
-}
-
-/// Like [`difference`], for the syncs per grant.
-pub(super) fn difference_in_syncs(pair: &ComparedPair<'_>) -> Option<Difference> {
-    let was = pair.syncs?;
-    let is = &syncs::as_writes(pair.is);
-    compare(&ComparedPair { is, ..*pair }, syncs::SYNCS, GatedMeasure::DiskWrites, was)
-}
-
-fn compare(
+/// Returns the difference from the baseline's value of a metric, unless it is within the tolerance.
+pub(super) fn difference(
     pair: &ComparedPair<'_>,
-    name: &str,
     metric: GatedMeasure,
     was: BaselineMeasure,
 ) -> Option<Difference> {
-    let change = |why| BaselineChange::of(pair.was.key(), name, why);
+    let change =
+        |why| BaselineChange::of(&pair.was.protocol, &pair.was.scenario, metric.name(), why);
     let runs = pair.runs();
     let Some(is) = metric.of(pair.is) else {
         // The baseline had a value in one run at least, and in six if a quantile has an interval.

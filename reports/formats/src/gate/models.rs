@@ -9,15 +9,14 @@ mod tests;
 
 use super::baseline::{Baseline, BaselineModel};
 use super::change::{BaselineChange, ChangeReason};
-use crate::checks::{CheckedConfiguration, current_wording};
+use crate::checks::CheckedConfiguration;
 use crate::report::{CellAssessment, Report, ReportCell, ReportVerdict};
-use locklab_protocols::contract::Guarantee;
+use locklab_contract::contract::Guarantee;
 
 impl BaselineModel {
-    /// Returns true if a check has this configuration, however either version described it.
+    /// Returns true if a check has this configuration.
     fn is_of(&self, check: &CheckedConfiguration) -> bool {
-        self.protocol == check.protocol
-            && current_wording(&self.about) == current_wording(&check.about)
+        self.key() == (&*check.protocol, &*check.about)
     }
 
     fn scenario(&self) -> String {
@@ -25,7 +24,7 @@ impl BaselineModel {
     }
 
     fn change(&self, what: &str, why: ChangeReason) -> BaselineChange {
-        BaselineChange::of((&self.protocol, &self.scenario()), what, why)
+        BaselineChange::of(&self.protocol, &self.scenario(), what, why)
     }
 }
 
@@ -106,7 +105,7 @@ fn of_cell(was: Option<ReportVerdict>, is: &ReportCell) -> BaselineChange {
         (None, NotExercised) => ChangeReason::NotExercised,
     };
     let was = was.map_or("not in the baseline", word);
-    let change = BaselineChange::of((&is.protocol, &is.scenario), &is.guarantee, why);
+    let change = BaselineChange::of(&is.protocol, &is.scenario, &is.guarantee, why);
     let change = change.between(was, word(is.verdict)).replayed(is.replay.clone());
     match is.verdict {
         Held => change,

@@ -1,10 +1,9 @@
 //! The gate for `locklab test`. Its baseline is an earlier report of the same library.
 
 use super::change::{BaselineChange, ChangeReason, REQUIRED};
-use crate::terminal::many;
-use crate::visible::visible_record;
-use locklab_scenarios::causes::GuaranteeName;
-use locklab_scenarios::test_report::{Property, TestFinding, TestReport};
+use locklab_test_report::{GuaranteeName, Pattern, Rule, TestFinding, TestReport};
+use locklab_text::terminal::many;
+use locklab_text::visible::visible_record;
 
 /// The result of comparing two reports of `locklab test`. Its texts are safe to display.
 #[derive(Clone, Debug)]
@@ -66,46 +65,67 @@ impl TestGate {
     }
 }
 
+/// Why a report is not of a whole test.
+#[derive(Debug, thiserror::Error)]
+pub enum IncompleteTest {
+    /// The user stopped it.
+    #[error("the test was interrupted; run it again")]
+    Interrupted,
+    /// Its application did not start.
+    #[error("the application did not start, so it was not tested")]
+    Application,
+    /// Its adapter has a fatal problem.
+    #[error("the adapter failed its checks, so the library was not tested")]
+    Adapter,
+    /// Some shards are missing.
+    #[error("it has {present} of {all} shards; combine them with `merge`")]
+    Shards {
+        /// The number of shards in the report.
+        present: usize,
+        /// The number of shards of the test.
+        all: u64,
+    },
+}
+
 /// Checks that a report is of a whole test, so that it can be compared or be a baseline.
 ///
 /// # Errors
 ///
 /// Returns what is missing.
-pub fn check_whole_test(report: &TestReport) -> Result<(), String> {
+pub fn check_whole_test(report: &TestReport) -> Result<(), IncompleteTest> {
     if report.interrupted {
-        Err("the test was interrupted; run it again".to_owned())
+        Err(IncompleteTest::Interrupted)
     } else if report.adapter_checks.iter().any(|check| check.is_fatal) {
         Err(match report.is_of_application() {
-            true => "the application did not start, so it was not tested".to_owned(),
-            false => "the adapter failed its checks, so the library was not tested".to_owned(),
+            true => IncompleteTest::Application,
+            false => IncompleteTest::Adapter,
         })
     } else if (report.shards.len() as u64) < report.shard_count {
-        let (present, all) = (report.shards.len(), report.shard_count);
-        Err(format!("it has {present} of {all} shards; combine them with `merge`"))
+        Err(IncompleteTest::Shards { present: report.shards.len(), all: report.shard_count })
     } else {
         Ok(())
     }
 }
 
 fn change(report: &TestReport, what: &dyn ToString, why: ChangeReason) -> BaselineChange {
-    let change = BaselineChange::of((&report.lock, ""), &what.to_string(), why);
+    let change = BaselineChange::of(&report.lock, "", &what.to_string(), why);
     BaselineChange { scenario: None, ..change }
 }
 
 fn violation(report: &TestReport, finding: &TestFinding, was: &str) -> BaselineChange {
     change(report, &finding.id(), ChangeReason::Breaks)
         .between(was, "violated")
-        .noted(&finding.summary)
+        .noted(finding.description())
         .replayed(Some(finding.replay.clone()).filter(|command| !command.is_empty()))
 }
 
-pub(crate) fn is_exercised(report: &TestReport, guarantee: Property) -> bool {
+pub(crate) fn is_exercised(report: &TestReport, guarantee: Rule) -> bool {
     report.guarantees.iter().any(|row| row.guarantee == guarantee && row.exercised_runs > 0)
         || report.findings.iter().any(|finding| finding.violates(guarantee))
 }
 
 fn unmet_requirements(report: &TestReport, required: &[GuaranteeName]) -> Vec<BaselineChange> {
-    let is_required = |property| required.iter().any(|name| name.covers(property));
+    let is_required = |rule| required.iter().any(|name| name.covers(rule));
     let guarantees =
         || report.guarantees.iter().map(|row| row.guarantee).filter(|it| is_required(*it));
     let findings = report.findings.iter();
@@ -131,15 +151,12 @@ fn unmet_requirements(report: &TestReport, required: &[GuaranteeName]) -> Vec<Ba
 
 fn changes(baseline: &TestReport, report: &TestReport) -> Vec<BaselineChange> {
     let explains = |old: &TestFinding, new: &TestFinding| {
-        new.has_name(&old.id())
-            || old.invariant().is_none()
-                && old.cause() == new.cause()
-                && old.explains(new.guarantee, &new.faults)
+        new.has_name(&old.id()) || old.invariant.is_none() && old.explains(new)
     };
     let mut all = Vec::new();
-    let known = Vec::from_iter(baseline.findings.iter().flat_map(TestFinding::signatures));
+    let known = Vec::from_iter(baseline.findings.iter().flat_map(TestFinding::accepting_names));
     for new in report.new_findings() {
-        let is_known = match known.is_empty() || new.signatures().is_empty() {
+        let is_known = match known.is_empty() || new.signatures.is_empty() {
             true => baseline.findings.iter().any(|old| explains(old, new)),
             false => new.accepted_by(&known).is_some(),
         };
@@ -148,7 +165,7 @@ fn changes(baseline: &TestReport, report: &TestReport) -> Vec<BaselineChange> {
         }
     }
     for row in &baseline.guarantees {
-        let name = baseline.name_of(row);
+        let name = row.name();
         let covers = |it: &TestReport| match baseline.is_of_application() {
             true => it.has_checked(&name),
             false => is_exercised(it, row.guarantee),
@@ -162,13 +179,15 @@ fn changes(baseline: &TestReport, report: &TestReport) -> Vec<BaselineChange> {
         let change = change(report, &"test", ChangeReason::Unknown);
         all.push(change.between("complete", "inconclusive").noted(why));
     }
-    let is_retested = |old: &&TestFinding| match old.invariant() {
-        Some((name, _)) => report.has_checked(&name),
+    let is_retested = |old: &&TestFinding| match &old.invariant {
+        Some(name) => report.has_checked(name),
         None => is_exercised(report, old.guarantee),
     };
     for old in baseline.findings.iter().filter(is_retested) {
-        let shares =
-            |new: &TestFinding| new.signatures().iter().any(|it| old.signatures().contains(it));
+        let shares = |new: &TestFinding| {
+            let mut places = new.signatures.iter().map(|it| Pattern::parse(&it.name).place);
+            places.any(|place| old.signatures.iter().any(|it| it.is_at(place)))
+        };
         if !report
             .findings
             .iter()

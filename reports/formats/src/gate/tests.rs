@@ -1,17 +1,20 @@
 //! Each reason of the gate, with a change planted on either side.
 
 use super::*;
-use crate::ReplayCommands;
+use crate::exit::Exit;
 use crate::report::{ReportContext, ReportVerdict, Seeds};
-use locklab_protocols::contract::Guarantee;
+use locklab_comparison::suite;
+use locklab_contract::contract::Guarantee;
+use locklab_scenarios::catalogue;
+use locklab_scenarios::gap::Gap;
 use locklab_scenarios::registry::Registry;
-use locklab_scenarios::{catalogue, suite};
+use locklab_scenarios::replay_commands::ReplayCommands;
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 use std::sync::atomic::AtomicBool;
 
 pub(super) static REPORT: LazyLock<Report> = LazyLock::new(|| {
-    let registry = Registry::shelf().only(&["ttl", "redlock"]).expect("they are there");
+    let registry = Registry::builtin().only(&["ttl", "redlock"]).expect("they are there");
     let scenarios = ["calm", "gc-pause-past-lease"].map(|name| catalogue::find(name).expect("one"));
     let seeds = Seeds::all(1, 20);
     let found = suite::compare(&registry, &scenarios, 1..21, &|_| {}, &AtomicBool::new(false));
@@ -52,7 +55,14 @@ fn only(changes: Vec<BaselineChange>, what: &str) -> BaselineChange {
 
 fn cell(held: u64, broken: u64) -> BaselineCell {
     let verdict = if broken > 0 { ReportVerdict::Broken } else { ReportVerdict::Held };
-    BaselineCell { verdict, held, broken, seed: (broken > 0).then_some(3), promised: false }
+    BaselineCell {
+        verdict,
+        held,
+        broken,
+        seed: (broken > 0).then_some(3),
+        promised: false,
+        cause: None,
+    }
 }
 
 #[test]
@@ -73,7 +83,7 @@ fn a_violation_outside_the_seeds_is_a_witness_on_both_sides() {
 
 #[test]
 fn a_baseline_with_an_alias_is_compared_with_the_renamed_scenario() {
-    let registry = Registry::shelf().only(&["ttl"]).expect("a built-in lock");
+    let registry = Registry::builtin().only(&["ttl"]).expect("a built-in lock");
     let report = |name| {
         let scenarios = [catalogue::find(name).expect("a built-in scenario")];
         let found = suite::compare(&registry, &scenarios, 1..11, &|_| {}, &AtomicBool::new(false));
@@ -97,7 +107,7 @@ fn a_baseline_with_an_alias_is_compared_with_the_renamed_scenario() {
 #[test]
 fn the_same_share_of_more_runs_is_no_other_rate() {
     let changes = told(|baseline| {
-        pair(baseline).runs = Some(3);
+        pair(baseline).runs = 3;
         for cell in pair(baseline).cells.values_mut() {
             (cell.held, cell.broken) = (cell.held.min(3), cell.broken.min(3));
         }
@@ -208,7 +218,7 @@ fn with_old_metric(metric: GatedMeasure, percent: u64, margin: Option<u64>) -> V
 
 #[test]
 fn a_metric_fails_only_beyond_both_its_tolerance_and_its_noise() {
-    for metric in GatedMeasure::ALL {
+    for metric in GatedMeasure::OF_PAIRS {
         let (worse, better) = if metric.more_is_worse() { (2, 5000) } else { (300, 33) };
         let change = only(with_old_metric(metric, worse, Some(5)), metric.name());
         assert_eq!(change.why, ChangeReason::Worse, "{metric}");
@@ -226,13 +236,13 @@ fn a_metric_fails_only_beyond_both_its_tolerance_and_its_noise() {
 fn a_baseline_without_an_interval_leaves_a_metric_undecided() {
     let mut baseline = baseline();
     let old = pair(&mut baseline);
-    old.runs = Some(3);
+    old.runs = 3;
     old.cells.values_mut().for_each(|it| (it.held, it.broken) = (it.held.min(3), it.broken.min(3)));
     old.measures.insert(GatedMeasure::WaitMedian, BaselineMeasure { value: 1, within: None });
     let verdict = GateVerdict::new(Some(&baseline), &REPORT, &[]).expect("comparable");
-    assert!(verdict.is_green() && verdict.other_changes().is_empty());
-    let note = verdict.undecided_note().expect("a note");
-    assert!(note.starts_with("The baseline is too small to decide 1 difference"), "{note}");
+    assert!(verdict.regressions().is_empty() && verdict.other_changes().is_empty());
+    assert_eq!(verdict.gaps(), [Gap::TooFewRuns { differences: 1, baseline_runs: 3 }]);
+    assert_eq!(verdict.exit(), Exit::Undecided);
 }
 
 #[test]
@@ -316,7 +326,7 @@ fn what_is_new_or_better_is_news() {
         cell.promised = !cell.promised;
     });
     assert_eq!(only(changes, "progress").why, ChangeReason::Promise);
-    let changes = told(|baseline| "0123456789abcdef".clone_into(&mut baseline.scenarios[0].hash));
+    let changes = told(|baseline| baseline.scenarios[0].hash = baseline.scenarios[1].hash.clone());
     assert_eq!(changes[0].place(), "scenario calm");
     assert!(changes.iter().all(|change| change.why == ChangeReason::Text));
     let changes = told(|baseline| "0.0.9".clone_into(&mut baseline.version));
@@ -460,18 +470,37 @@ fn a_pair_that_is_now_rejected_is_missed_only_if_it_exercised_something() {
 #[test]
 fn an_accepted_finding_hides_no_other() {
     let known = Finding::new("ttl", "holder-pauses", Guarantee::TokenOrder);
-    let mut accepted = Findings::default();
-    accepted.record([known.clone()]);
-    let file = Syncs::default().to_json(&baseline(), &accepted);
+    let file = Baseline { findings: Some([known.clone()].into()), ..baseline() }.to_json();
     let baseline = Baseline::from_json(&file).unwrap();
     let is_green = |finding: &Finding, required: &[Guarantee]| {
         let mut verdict = GateVerdict::new(Some(&baseline), &REPORT, &[]).unwrap();
-        verdict.add_finding(finding, &Findings::from_json(&file), required, String::new());
-        verdict.is_green()
+        let locks = locklab_scenarios::registry::Registry::builtin();
+        let excuse = finding.excuse(baseline.findings.as_ref(), &locks.entries()[0], &[]);
+        verdict.add_finding(finding, excuse, required, String::new());
+        verdict.exit() == Exit::Fine
     };
     assert!(is_green(&known, &[]));
     assert!(!is_green(&known, &[Guarantee::TokenOrder]));
     assert!(!is_green(&Finding::new("ttl", "server-restarts", Guarantee::TokenOrder), &[]));
     assert!(!is_green(&Finding::new("ttl", "holder-pauses", Guarantee::Progress), &[]));
     assert!(Baseline::from_json(&file.replace("\"search\"", "\"serach\"")).is_err());
+}
+
+#[test]
+fn a_known_bug_covers_no_violation_that_needs_no_fault() {
+    let mut report = REPORT.clone();
+    let cell = report.cells.iter_mut().find(|it| it.broken_runs > 0).expect("a violation");
+    (cell.promised, cell.standing) = (true, CellAssessment::Regression);
+    let known = Baseline::of(&report, Tolerances::default());
+    let exit = |baseline: &Baseline, report: &Report| {
+        GateVerdict::new(Some(baseline), report, &[]).unwrap().exit()
+    };
+    let mut old = known.clone();
+    old.pairs.iter_mut().flat_map(|pair| pair.cells.values_mut()).for_each(|it| it.cause = None);
+    assert_eq!([exit(&known, &report), exit(&old, &report)], [Exit::Fine; 2]);
+
+    let first = report.cells.iter_mut().find_map(|it| it.first_broken.as_mut());
+    first.expect("a violation").not_the_fault = true;
+    assert_eq!([exit(&known, &report), exit(&old, &report)], [Exit::Broken, Exit::Undecided]);
+    assert_eq!(exit(&Baseline::of(&report, Tolerances::default()), &report), Exit::Fine);
 }

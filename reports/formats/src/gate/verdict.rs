@@ -1,14 +1,17 @@
 //! The gate's verdict on a report, shared by the terminal, Markdown and JUnit output.
 
 use super::change::{BaselineChange, ChangeReason, REQUIRED};
-use super::evidence::{Assessment, FEW_RUNS};
-use super::{Baseline, Finding, Findings, Syncs, assess, cells};
+use super::evidence::Assessment;
+use super::{Baseline, Excuse, Finding, NotComparable, assess, cells, upgrade};
+use crate::exit::Exit;
 use crate::report::{ExpectedViolations, Report, ReportCell, ReportVerdict};
-use crate::terminal::many;
-use crate::visible::visible_record;
-use locklab_protocols::contract::Guarantee;
-use locklab_protocols::text::UsageError;
+use locklab_contract::contract::Guarantee;
+use locklab_scenarios::gap::Gap;
+use locklab_scenarios::judge::Cause;
+use locklab_text::terminal::many;
+use locklab_text::visible::visible_record;
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 /// The result of comparing a report with a baseline. Its texts are safe to display.
 #[derive(Clone, Debug)]
@@ -17,8 +20,7 @@ pub struct GateVerdict<'a> {
     regressions: Vec<BaselineChange>,
     other_changes: Vec<BaselineChange>,
     undecided: Vec<BaselineChange>,
-    /// The smallest number of baseline runs behind an undecided difference.
-    baseline_runs: Option<u64>,
+    gaps: Vec<Gap>,
 }
 
 impl<'a> GateVerdict<'a> {
@@ -32,22 +34,10 @@ impl<'a> GateVerdict<'a> {
         baseline: Option<&Baseline>,
         report: &'a Report,
         required: &[Guarantee],
-    ) -> Result<Self, UsageError> {
-        Self::with_syncs(baseline, &Syncs::default(), report, required)
-    }
-
-    /// Like [`new`](Self::new), and also compares the baseline's syncs.
-    #[doc(hidden)]
-    pub fn with_syncs(
-        baseline: Option<&Baseline>,
-        syncs: &Syncs,
-        report: &'a Report,
-        required: &[Guarantee],
-    ) -> Result<Self, UsageError> {
+    ) -> Result<Self, NotComparable> {
         let report = visible_record(report);
-        let all = baseline
-            .map(|baseline| assess(&visible_record(baseline), syncs, &report))
-            .transpose()?;
+        let baseline = baseline.map(visible_record);
+        let all = baseline.as_ref().map(|baseline| assess(baseline, &report)).transpose()?;
         let Assessment { confirmed, mut unconfirmed } = all.unwrap_or_default();
         let (mut regressions, mut other_changes): (Vec<_>, Vec<_>) =
             confirmed.into_iter().partition(|change| change.why.is_regression());
@@ -63,27 +53,35 @@ impl<'a> GateVerdict<'a> {
         regressions.sort_by_key(|change| (change.why == ChangeReason::Blind, change.why));
         let (undecided, runs): (Vec<_>, Vec<u64>) =
             unconfirmed.iter().filter_map(|it| Some((it.undecided()?, it.runs.0))).unzip();
-        let baseline_runs = runs.into_iter().min();
-        Ok(Self { report, regressions, other_changes, undecided, baseline_runs })
+        let mut gaps = baseline.map_or_else(|| report.gaps(), |it| gaps_beyond(&it, &report));
+        let differences = undecided.len();
+        gaps.extend(
+            runs.into_iter()
+                .min()
+                .map(|baseline_runs| Gap::TooFewRuns { differences, baseline_runs }),
+        );
+        Ok(Self { report, regressions, other_changes, undecided, gaps })
     }
 
     /// Adds a violated promise that a search has found, unless the baseline accepts it. No baseline
     /// can accept the violation of a `required` guarantee.
-    #[doc(hidden)]
     pub fn add_finding(
         &mut self,
         finding: &Finding,
-        accepted: &Findings,
+        excuse: Excuse,
         required: &[Guarantee],
         replay: String,
     ) {
-        let Finding { protocol, search, guarantee } = finding;
+        let Finding { protocol, search, guarantee, .. } = finding;
         let is_required = required.contains(guarantee);
-        if accepted.contains(finding) && !is_required {
+        let place = format!("the search `{search}`");
+        if !is_required && matches!(excuse, Excuse::Accepted | Excuse::UnknownCause) {
+            let (lock, guarantee) = (protocol.clone(), guarantee.to_string());
+            let gap = Gap::UnknownCause { lock, place, guarantee };
+            self.gaps.extend((excuse == Excuse::UnknownCause).then_some(gap));
             return;
         }
-        let place = (&**protocol, &*format!("the search `{search}`"));
-        let change = BaselineChange::of(place, guarantee.name(), ChangeReason::Breaks)
+        let change = BaselineChange::of(protocol, &place, guarantee.name(), ChangeReason::Breaks)
             .replayed(Some(replay));
         let is_in_a_scenario = self.report.sampled().any(|cell| {
             (&cell.protocol, &*cell.guarantee) == (protocol, guarantee.name())
@@ -91,10 +89,13 @@ impl<'a> GateVerdict<'a> {
                 && cell.is_alarm()
         });
         // A baseline without searches cannot tell whether this is the bug that it has accepted.
-        if is_in_a_scenario && !accepted.are_recorded() && !is_required {
+        if is_in_a_scenario && excuse == Excuse::NotSearched && !is_required {
             let change = BaselineChange { why: ChangeReason::New, ..change };
             let change = change.between("not in the baseline", "broken");
             self.other_changes.push(change.noted("it is not gated until the baseline is updated"));
+        } else if excuse == Excuse::OtherCause && !is_required {
+            let note = "it also occurs without the kinds of fault that the known bug needs";
+            self.regressions.insert(0, change.between("broken", "broken").noted(note));
         } else {
             let was = if is_required { REQUIRED } else { "not found" };
             self.regressions.insert(0, change.between(was, "broken"));
@@ -102,18 +103,14 @@ impl<'a> GateVerdict<'a> {
     }
 
     /// Adds a regression for a lock of which the random search shows nothing.
-    #[doc(hidden)]
     pub fn add_untested(&mut self, lock: &str, why: &str) {
-        let change = BaselineChange::of(
-            (lock, "the search `random`"),
-            "promises",
-            ChangeReason::NotExercised,
-        );
+        let change =
+            BaselineChange::of(lock, "the search `random`", "promises", ChangeReason::NotExercised);
         self.regressions.push(change.between(REQUIRED, "not exercised").noted(why));
     }
 
     /// The report that was judged.
-    pub fn report(&self) -> &Report {
+    pub(crate) fn report(&self) -> &Report {
         &self.report
     }
 
@@ -127,33 +124,20 @@ impl<'a> GateVerdict<'a> {
         &self.other_changes
     }
 
-    /// The changes for the worse that the runs can neither confirm nor dismiss. They pass.
-    #[doc(hidden)]
+    /// The changes for the worse that the runs can neither confirm nor dismiss.
     pub fn undecided(&self) -> &[BaselineChange] {
         &self.undecided
     }
 
-    /// Explains the undecided changes, if there are any.
-    #[doc(hidden)]
-    pub fn undecided_note(&self) -> Option<String> {
-        let (runs, count) = (self.baseline_runs?, many(self.undecided.len(), "difference"));
-        let remedy = match runs < self.report.seeds.count {
-            true => "Run `gate --update` on the accepted code to record more",
-            false => "Record the baseline and the report with more seeds",
-        };
-        let cause = match runs < FEW_RUNS {
-            true => format!(
-                "The baseline is too small to decide {count}: it has as few as {} per scenario",
-                many(runs, "run")
-            ),
-            false => format!("There are too few runs to decide {count}"),
-        };
-        Some(format!("{cause}. {remedy}. `gate --all` lists the differences."))
+    /// What the gate was asked to compare, and could not.
+    pub fn gaps(&self) -> &[Gap] {
+        &self.gaps
     }
 
-    /// Returns true if there is no regression.
-    pub fn is_green(&self) -> bool {
-        self.regressions.is_empty()
+    /// Returns 1 for a regression, and otherwise 3 for a gap.
+    pub fn exit(&self) -> Exit {
+        let exit = if self.regressions.is_empty() { Exit::Fine } else { Exit::Broken };
+        exit.unless(&self.gaps)
     }
 
     /// Returns true if the gate fails because of this cell.
@@ -178,6 +162,33 @@ impl<'a> GateVerdict<'a> {
     }
 }
 
+/// Returns the gaps of a report, apart from those that a comparison with the baseline settles.
+fn gaps_beyond(baseline: &Baseline, report: &Report) -> Vec<Gap> {
+    let baseline = upgrade::align(baseline.clone(), report);
+    let pairs = BTreeMap::from_iter(baseline.pairs.iter().map(|pair| (pair.key(), pair)));
+    let is_known = |name: &String| {
+        baseline.protocols.contains(name) || baseline.scenarios.iter().any(|it| it.name == *name)
+    };
+    let is_run = |name: &String| report.scenarios.iter().any(|it| it.name == *name);
+    let mut gaps = report.gaps();
+    gaps.retain(|gap| match gap {
+        Gap::NotRun { name } | Gap::Untested { lock: name } => !is_known(name),
+        Gap::Undecided { lock, scenario, .. } => {
+            is_run(scenario) && !pairs.contains_key(&(lock, scenario))
+        }
+        _ => true,
+    });
+    for cell in report.sampled().filter(|cell| cell.cause() != Cause::Scenario) {
+        let pair = pairs.get(&(&*cell.protocol, &*cell.scenario));
+        let was = pair.and_then(|pair| pair.cells.get(&cell.guarantee().ok()?));
+        if was.is_some_and(|was| was.accepted_cause().is_none()) {
+            let ReportCell { protocol: lock, scenario: place, guarantee, .. } = cell.clone();
+            gaps.push(Gap::UnknownCause { lock, place, guarantee });
+        }
+    }
+    gaps
+}
+
 fn violates_requirement(cell: &ReportCell, required: &[Guarantee]) -> bool {
     let by_scenario = cell.expected == Some(ReportVerdict::Held) && !cell.promised;
     let by_caller = required.iter().any(|guarantee| guarantee.name() == cell.guarantee);
@@ -196,7 +207,8 @@ fn never_exercised(report: &Report, required: &[Guarantee]) -> Vec<BaselineChang
             };
             if !report.sampled().any(is_decided) {
                 let change = BaselineChange::of(
-                    (&lock.name, ""),
+                    &lock.name,
+                    "",
                     guarantee.name(),
                     ChangeReason::NotExercised,
                 );

@@ -1,8 +1,8 @@
 //! The page of `choose`: the recommended locks and the evidence for them.
 
 use super::limits::{evidence, limits_table};
-use super::{command, prose};
-use crate::advice::{Advice, Candidate, Choice, Danger, Needs, RankedLock, made_with};
+use super::prose;
+use locklab_limits::advice::{Candidate, Choice};
 use maud::{Markup, html};
 
 const TITLE: &str = "Which lock should I use?";
@@ -12,6 +12,7 @@ pub fn recommendation(choice: &Choice) -> String {
     let (recommended, rejected) = choice.candidates.split_at(choice.recommended.len());
     let locks: Vec<_> = choice.candidates.iter().map(|candidate| &candidate.limits).collect();
     page(html! {
+        (crate::gaps::html(&choice.gaps))
         p class=(if recommended.is_empty() { "banner bad" } else { "banner" }) { (prose(&choice.answer.headline)) }
         @for (label, text) in &choice.answer.points { p { b { (label) ": " } (prose(text)) } }
         p class="dim" { (choice.requirements) }
@@ -35,29 +36,6 @@ pub fn recommendation(choice: &Choice) -> String {
         h2 { "Limits at the worst timing" }
         (limits_table(&locks))
         (evidence(&locks))
-    })
-}
-
-/// Renders the best locks of a ranking. `numbers` describes the overrides in words.
-#[deprecated(note = "it samples one timing per fault; use `recommendation`")]
-pub fn choice(
-    ranked: &[RankedLock],
-    dangers: &[Danger],
-    (needs, seeds): (Needs, u64),
-    (numbers, options): (&str, &str),
-) -> String {
-    let advice = Advice::of(ranked, dangers, needs);
-    page(html! {
-        p class="dim" { (made_with(needs, seeds)) @if !numbers.is_empty() { " With " (numbers) "." } }
-        @if let Some(none) = &advice.none { p class="banner bad" { (none) } }
-        ol class="advised" { @for lock in &advice.locks { li {
-            h2 { (lock.name) }
-            p { (lock.about) ". " (lock.reason) }
-            (command(&lock.command(needs, options)))
-        } } }
-        @for note in advice.unfinished.as_deref().into_iter().chain(advice.hint) {
-            p class="banner notable" { (note) }
-        }
     })
 }
 

@@ -4,11 +4,13 @@
 use super::texts::Texts;
 use crate::diagram::{ArrowFate, Bar, Diagram};
 use crate::outcomes::elections::is_election;
-use crate::report::{Amount, Quantiles, Report, ReportCell, ReportFailure, ReportLine};
-use crate::report::{CellAssessment, ReportMeasures, ReportScenario, ReportSeconds, ReportVerdict};
+use crate::report::{
+    Amount, CellAssessment, Quantiles, Report, ReportCell, ReportFailure, ReportLine,
+    ReportMeasures, ReportScenario, ReportSeconds, ReportVerdict,
+};
 use crate::scenario_title;
 use crate::tables::reason;
-use locklab_protocols::contract::Guarantee;
+use locklab_contract::contract::Guarantee;
 use locklab_scenarios::program;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -54,7 +56,8 @@ pub(super) fn report(report: &Report) -> String {
         .iter()
         .map(|row| {
             let has_story = |seed| stories.contains(&(&*row.protocol, &*row.scenario, seed));
-            measure_row(row, !is_election(report, row), at(&row.protocol, &row.scenario), has_story)
+            let (protocol, scenario) = at(&row.protocol, &row.scenario);
+            measure_row(row, !is_election(report, row), protocol, scenario, has_story)
         })
         .collect();
     let failures: Vec<Value> = report
@@ -145,7 +148,8 @@ fn outcome_row(cell: &ReportCell, texts: &mut Texts) -> String {
 fn measure_row(
     row: &ReportMeasures,
     has_availability: bool,
-    (protocol, scenario): (Option<usize>, Option<usize>),
+    protocol: Option<usize>,
+    scenario: Option<usize>,
     has_story: impl Fn(u64) -> bool,
 ) -> Value {
     let amount = |amount: Option<Amount>| {

@@ -3,7 +3,7 @@
 //! It needs no script, and each bar has a text equivalent.
 
 use crate::envelope::{EnvelopeReport, EnvelopeRow};
-use crate::visible::visible_record;
+use locklab_text::visible::visible_record;
 use maud::{Markup, html};
 
 /// Bars are drawn on so many units, whatever the width of the page.

@@ -1,9 +1,11 @@
 //! The lease trade-off page, with two bars per lease duration.
 
 use super::envelope::bar;
-use crate::advice::wording::{DELAYED_WRITES, exact_duration};
-use crate::envelope::{LeaseReport, LeaseRow, LeaseTime};
-use crate::visible::visible_record;
+use crate::advice::wording::DELAYED_WRITES;
+use crate::envelope::LeaseReport;
+use locklab_limits::envelope::{LeaseRow, LeaseTime};
+use locklab_limits::wording::exact_duration;
+use locklab_text::visible::visible_record;
 use maud::{Markup, html};
 
 /// Renders the benefit and the cost of each lease.
@@ -13,6 +15,7 @@ pub fn leases(report: &LeaseReport) -> String {
     let body = html! {
         main id="content" {
             h1 { (title) }
+            (crate::gaps::html(&report.gaps))
             p {
                 "A longer lease lets the holder pause for longer before a second client is \
                  granted the lock, but it also makes other clients "

@@ -3,9 +3,10 @@
 mod chart;
 
 use super::{command, prose};
+use crate::advice::summary::{algorithm_rows, takeaways};
 use crate::advice::wording::{ASSUMPTIONS, HEADINGS, LEGEND, cells, conditions, evidence_group};
-use crate::advice::{LimitTable, LockLimits};
-use crate::terminal::TextStyle;
+use locklab_limits::advice::{LimitTable, LockLimits};
+use locklab_text::terminal::TextStyle;
 use maud::{Markup, html};
 
 /// Renders the section. It begins with the short answer if it is the first on its page.
@@ -16,7 +17,7 @@ pub(super) fn section(table: &LimitTable, is_first: bool) -> Markup {
             @if is_first { div class="hero" {
                 div class="takeaways" {
                     h1 { "Is this lock safe?" }
-                    @for takeaway in table.takeaways() {
+                    @for takeaway in takeaways(table) {
                         h2 { (takeaway.headline) }
                         p { (takeaway.detail) }
                     }
@@ -72,7 +73,7 @@ fn algorithms(table: &LimitTable) -> Markup {
                 td {}
                 @for algorithm in &table.algorithms { th scope="col" { (algorithm.family) } }
             } }
-            tbody { @for (heading, values) in table.algorithm_rows() { tr {
+            tbody { @for (heading, values) in algorithm_rows(table) { tr {
                 th scope="row" { (heading) }
                 @for (style, text) in values { td { span class=(class(style)) { (text) } } }
             } } }

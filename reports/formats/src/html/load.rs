@@ -7,8 +7,8 @@ mod map;
 mod over_time;
 
 use crate::load::{LoadReport, ReportCurve, ReportPoint, share, time};
-use crate::terminal::many;
-use crate::visible::visible_record;
+use locklab_text::terminal::many;
+use locklab_text::visible::visible_record;
 use maud::{Markup, html};
 use std::fmt::Write as _;
 
@@ -21,14 +21,8 @@ const ROOM: (f64, f64) = (64.0, 28.0);
 /// The least distance between the words of an axis.
 const LEAST_APART: f64 = 36.0;
 
-/// The page of loads.
-pub fn load(load: &LoadReport) -> String {
-    load_with_assumptions(load, "")
-}
-
-/// Like [`load`], with a paragraph on the assumed service times.
-#[doc(hidden)]
-pub fn load_with_assumptions(load: &LoadReport, assumptions: &str) -> String {
+/// Renders a load report, with a paragraph on the assumed service times.
+pub fn load(load: &LoadReport, assumptions: &str) -> String {
     let load = &*visible_record(load);
     let body = html! {
         main id="content" {
@@ -41,9 +35,7 @@ pub fn load_with_assumptions(load: &LoadReport, assumptions: &str) -> String {
                 @if load.rates.is_empty() { " A dot marks the highest rate that a lock sustains." }
             }
             @if !assumptions.is_empty() { p { (super::prose(assumptions)) } }
-            @if let Some(missing) = load.missing {
-                p class="banner bad" role="alert" { "Interrupted: " (missing) " curves are missing." }
-            }
+            (crate::gaps::html(&load.gaps))
             @if load.curves.len() > 1 { (map::map(&load.curves)) }
             @for curve in &load.curves { (one(curve)) }
         }
@@ -92,7 +84,7 @@ struct Axis {
 }
 
 impl Axis {
-    fn over(values: impl Iterator<Item = u64> + Clone, (from, to): (f64, f64)) -> Self {
+    fn over(values: impl Iterator<Item = u64> + Clone, from: f64, to: f64) -> Self {
         let least = values.clone().min().unwrap_or(1).max(1) as f64;
         let most = values.max().unwrap_or(1) as f64;
         Self { least, most: most.max(least * 2.0), from, to }
@@ -126,11 +118,16 @@ struct Sample {
     busy_permille: u64,
 }
 
-/// The places between which the numbers at the foot of a chart stand.
-const ALONG: (f64, f64) = (ROOM.0, SIZE.0 - 40.0);
+/// The ends of the horizontal axis.
+const LEFT_EDGE: f64 = ROOM.0;
+const RIGHT_EDGE: f64 = SIZE.0 - 40.0;
 
 fn against_load(curve: &ReportCurve) -> Markup {
-    let x = Axis::over(curve.points.iter().map(|point| u64::from(point.offered)), ALONG);
+    let x = Axis::over(
+        curve.points.iter().map(|point| u64::from(point.offered)),
+        LEFT_EDGE,
+        RIGHT_EDGE,
+    );
     let sample = |point: &ReportPoint| Sample {
         number: point.offered,
         x: x.at(point.offered.into()),
@@ -146,7 +143,7 @@ fn against_load(curve: &ReportCurve) -> Markup {
 fn chart(label: &str, samples: &[Sample], marked: Option<u32>) -> Markup {
     let ((wide, high), (left, foot)) = (SIZE, ROOM);
     let times = samples.iter().filter_map(|sample| sample.times).flat_map(<[u64; 2]>::from);
-    let y = Axis::over(times, (high - foot - 20.0, 12.0));
+    let y = Axis::over(times, high - foot - 20.0, 12.0);
     let line = |of: fn((u64, u64)) -> u64| {
         let mut path = String::new();
         for (x, times) in samples.iter().filter_map(|sample| Some((sample.x, sample.times?))) {
@@ -230,17 +227,21 @@ mod tests {
             knee: Some(100),
             points: vec![point(10, 1), point(100, 10), point(1_000, 100)],
         };
-        let load = super::load(&LoadReport {
-            schema: SCHEMA.to_owned(),
-            version: "0.1.0".to_owned(),
-            scenario: "<b>".to_owned(),
-            hash: String::new(),
-            rates: Vec::new(),
-            first_seed: 1,
-            seeds: 1,
-            missing: None,
-            curves: vec![curve],
-        });
+        let load = super::load(
+            &LoadReport {
+                schema: SCHEMA.to_owned(),
+                version: "0.1.0".to_owned(),
+                scenario: "<b>".to_owned(),
+                hash: Default::default(),
+                rates: Vec::new(),
+                first_seed: 1,
+                seeds: 1,
+                missing: None,
+                gaps: Vec::new(),
+                curves: vec![curve],
+            },
+            "",
+        );
         assert!(load.contains(r#"d="M64 212L372 112L680 12""#), "{load}");
         assert!(load.contains(r#"<circle class="mark" cx="372" cy="112""#), "{load}");
         assert!(load.contains("<b>&lt;b&gt;</b>"), "{load}");

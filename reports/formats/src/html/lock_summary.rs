@@ -10,15 +10,15 @@ use super::summary_point::{Rating, SummaryPoint};
 use crate::report::{
     Report, ReportCell, ReportFault, ReportProtocol, ReportScenario, ReportVerdict,
 };
-use crate::terminal::many;
-use locklab_scenarios::sim::fault::{FaultKind, Pause};
 use locklab_scenarios::story::span;
+use locklab_sim::fault::{FaultKind, Pause};
+use locklab_text::terminal::many;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The summary of a lock.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct LockSummary {
+pub(crate) struct LockSummary {
     /// In one sentence.
     pub headline: String,
     /// The reasons for the headline, and other findings.
@@ -26,7 +26,7 @@ pub struct LockSummary {
 }
 
 /// Makes the summary of one protocol of a report.
-pub fn lock_summary(report: &Report, protocol: &ReportProtocol) -> LockSummary {
+pub(crate) fn lock_summary(report: &Report, protocol: &ReportProtocol) -> LockSummary {
     let seen = Seen { report, protocol };
     let (efficiency, calm) = seen.efficiency();
     let (correctness, data) = seen.correctness();

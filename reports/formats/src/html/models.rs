@@ -4,8 +4,8 @@ use super::command;
 use super::summary_point::{Rating, SummaryPoint};
 use crate::checks::{CheckVerdict, CheckedConfiguration, CheckedGuarantee, summary};
 use crate::report::{CellAssessment, Report, ReportCell, ReportVerdict};
-use crate::terminal::many;
-use locklab_protocols::contract::Guarantee;
+use locklab_contract::contract::Guarantee;
+use locklab_text::terminal::many;
 use maud::{Markup, html};
 
 /// The section; nothing where no check joined the report.

@@ -1,8 +1,9 @@
 //! The first section of a report: the table of outcomes, in which each result opens its run.
 
 use super::{address, limits, prose, sweep};
-use crate::outcomes::{Answer, Example, OutcomeTable, Searches, TITLE, Word, elections};
-use crate::terminal::TextStyle;
+use crate::outcomes::{Answer, Example, OutcomeTable, TITLE, Word, elections};
+use crate::report::Report;
+use locklab_text::terminal::TextStyle;
 use maud::{Markup, html};
 
 pub(super) fn section(table: &OutcomeTable<'_>) -> Markup {
@@ -37,8 +38,8 @@ pub(super) fn section(table: &OutcomeTable<'_>) -> Markup {
 }
 
 /// Renders the time without a leader in each scenario of elections.
-pub(super) fn elections(searches: Option<&Searches>) -> Markup {
-    let lines = elections::lines(searches);
+pub(super) fn elections(report: &Report) -> Markup {
+    let lines = elections::lines(report);
     html! {
         @if !lines.is_empty() {
             section { h2 { (elections::TITLE) } ul { @for line in lines { li { (line) } } } p class="dim" { (elections::LEGEND) } }

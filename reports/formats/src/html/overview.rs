@@ -5,18 +5,20 @@ use super::lock_summary::lock_summary;
 use super::products::products;
 use super::summary_point::Rating;
 use super::{address, costs, limits, models, moment, outcomes, pair_link, places, prose};
-use crate::outcomes::{OutcomeTable, Searches};
+use crate::gaps;
+use crate::outcomes::OutcomeTable;
 use crate::report::{CellSource, Report, ReportCell, ReportVerdict};
-use crate::tables::{not_run, progress, verdict_count};
-use crate::terminal::many;
-use locklab_protocols::contract::Guarantee;
+use crate::tables::{not_run, verdict_count};
+use locklab_contract::contract::Guarantee;
+use locklab_text::terminal::many;
 use maud::{Markup, html};
 use std::collections::BTreeMap;
 
 const QUESTION: &str = "Did results match expectations?";
 
-pub(super) fn body(report: &Report, searches: Option<&Searches>) -> Markup {
-    let table = OutcomeTable::of(report, searches);
+pub(super) fn body(report: &Report) -> Markup {
+    let table = OutcomeTable::of(report);
+    let has_complaints = report.cells.iter().any(ReportCell::is_complaint);
     let detail =
         html! { section id="detail" class="panel" hidden tabindex="-1" aria-live="polite" {} };
     html! {
@@ -38,17 +40,20 @@ pub(super) fn body(report: &Report, searches: Option<&Searches>) -> Markup {
             }
         }
         main id="content" {
+            // Gaps come first only if they are what keeps the result from passing.
+            @if !has_complaints { (gaps::html(&report.gaps())) }
             @if let Some(table) = &table { (outcomes::section(table)) (detail) }
             @if let Some(limits) = &report.limits { (limits::section(limits, table.is_none())) }
             section id="expectations" {
                 @if table.is_some() || report.limits.is_some() { h2 { (QUESTION) } } @else { h1 { (QUESTION) } }
                 (expectations(report))
+                @if has_complaints { (gaps::html(&report.gaps())) }
             }
             @if table.is_none() { (detail) }
             (verdicts(report))
             (matrix(report))
             (places::section(report))
-            (outcomes::elections(searches))
+            (outcomes::elections(report))
             (costs::section(report))
             (failures(report))
             (models::section(report))
@@ -91,11 +96,8 @@ fn expectations(report: &Report) -> Markup {
                 " See also the " a href="#models" { "model-checking results" } "."
             }
         }
-        @if let Some(partial) = report.partial {
-            p class="banner bad" role="alert" { (progress(partial, report)) }
-        }
         @if wrong.is_empty() {
-            @if report.partial.is_none() {
+            @if report.gaps().is_empty() {
                 @if let Some(violations) = report.expected_violations().summary() {
                     p class="outcome" {
                         @if report.asks_nothing() { "Nothing is promised here" } @else { "No unexpected results" }

@@ -2,11 +2,10 @@
 
 use super::pair_link;
 use super::products::products;
-use crate::advice::Tier;
 use crate::report::{CellAssessment, Report, ReportCell, ReportScenario, ReportVerdict};
 use crate::tables::is_idle;
-use locklab_protocols::contract::Guarantee;
-use locklab_scenarios::sim::fault::{FaultGroup, FaultSpec};
+use locklab_contract::contract::Guarantee;
+use locklab_sim::fault::{FaultGroup, FaultSpec, Tier};
 use maud::{Markup, html};
 use std::collections::BTreeMap;
 

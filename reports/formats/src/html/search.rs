@@ -1,31 +1,26 @@
 //! The search page: findings, coverage and confidence bounds.
 
 use crate::summary::{FaultRow, FindingRow, ProtocolRow, Summary};
-use crate::terminal::{many, percent};
-use crate::visible::visible_record;
+use locklab_text::terminal::{many, percent};
+use locklab_text::visible::visible_record;
 use maud::{Markup, html};
 
-/// The page of a search, or of several that were put together. If it was stopped, `stopped` says when.
-pub fn search(summary: &Summary, stopped: Option<&str>) -> String {
+/// The page of a search, or of several that were put together.
+pub fn search(summary: &Summary) -> String {
     let summary = &*visible_record(summary);
     let (runs, findings) = (many(summary.runs, "run"), many(summary.findings.len(), "finding"));
     let title = format!("Search: {runs}, {findings}");
-    let never = summary.never();
+    let gaps = summary.gaps();
     let undecided = summary.promises.iter().filter(|promise| promise.unknown > 0);
     let mut undecided = undecided.peekable();
     let body = html! {
         main id="content" {
             h1 { (title) }
-            @if let Some(stopped) = stopped { p class="banner notable" { (stopped) } }
+            (crate::gaps::html(&gaps))
             @if summary.findings.is_empty() {
-                p class="banner good" { "No promised guarantee was violated." }
+                p.banner.good[gaps.is_empty()] { "No promised guarantee was violated." }
             }
             @for finding in &summary.findings { (found(finding, summary.runs)) }
-            @if !never.is_empty() {
-                p class="banner notable" {
-                    "Not covered by this search: " (never.join(", ")) "."
-                }
-            }
             h2 { "Confidence" }
             p class="dim" {
                 "Upper bound on the violation rate of such runs, at 95 % confidence. Inconclusive \
@@ -76,7 +71,7 @@ fn found(finding: &FindingRow, runs: u64) -> Markup {
             }
             p { (reason) }
             p class="small" {
-                "Replay it from the directory " code { (protocol) "-" (guarantee) } " in the search's output directory."
+                "Replay it from the search's output directory. Its name there begins with " code { (protocol) "-" (guarantee) } "."
             }
         }
     }

@@ -2,7 +2,7 @@
 
 /// One thing to know of a lock.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct SummaryPoint {
+pub(crate) struct SummaryPoint {
     /// The rating of the point.
     pub tone: Rating,
     /// The text.
@@ -13,7 +13,7 @@ pub struct SummaryPoint {
 
 /// The rating of a point about a lock.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Rating {
+pub(crate) enum Rating {
     /// For it.
     Good,
     /// Something to know before one relies on it.

@@ -2,8 +2,9 @@
 
 use super::envelope::{bar, share};
 use super::prose;
-use crate::envelope::LeaseTime;
-use crate::outcomes::{Answer, Column, OutcomeTable, Safety, Sweep, latency};
+use crate::outcomes::{Answer, OutcomeTable, Safety, Sweep, latency};
+use locklab_limits::advice::Column;
+use locklab_limits::envelope::LeaseTime;
 use locklab_scenarios::questions::Question;
 use maud::{Markup, html};
 

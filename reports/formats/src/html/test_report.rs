@@ -4,9 +4,10 @@ mod diagram;
 
 use super::{DIAGRAM, DOM, PLAYER, command, data, moment, prose};
 use crate::exit::Exit;
-use crate::test_report::{conclusion, coverage, exit, facts, legend, verdict};
-use crate::visible::visible_record;
-use locklab_scenarios::test_report::{StoryLineKind, TestFinding, TestReport};
+use crate::test_report::exit;
+use locklab_test_report::{Acceptance, StoryLineKind, TestFinding, TestReport};
+use locklab_text::test_report::{conclusion, coverage, facts, legend, observation, verdict};
+use locklab_text::visible::visible_record;
 use maud::{Markup, html};
 
 const SCRIPT: &str = include_str!("test_report.js");
@@ -37,16 +38,16 @@ pub fn test_report(report: &TestReport) -> String {
                 ol class="findings" { @for (number, found) in (1..).zip(&report.findings) { li {
                     a href={ "#finding-" (number) } { (found.title()) }
                     @if report.reason_for(&found.id()).is_some() { " (accepted)" }
-                    ": " (prose(found.invariant().map_or(&found.summary, |(_, observed)| observed)))
+                    ": " (prose(&observation(found)))
                 } } }
             }
-            @for (name, reason) in report.accepted() { p { "Accepted: " code { (name) } ": " (reason) } }
-            @for (_, warning) in report.named_warnings() { p class="dim" { "Warning: " (prose(warning)) } }
+            @for Acceptance { name, reason } in &report.accepted { p { "Accepted: " code { (name) } ": " (reason) } }
+            @for warning in &report.warnings.0 { p class="dim" { "Warning: " (prose(&warning.text)) } }
             @for (number, found) in (1..).zip(&report.findings) { (finding(&report.library, number, found)) }
             h2 { "Guarantees" }
             div class="scroll" tabindex="0" role="region" aria-label="Guarantees" {
                 table { tbody { @for row in &report.guarantees { tr {
-                    th scope="row" { (report.name_of(row)) }
+                    th scope="row" { (row.name()) }
                     td { (verdict(report, row).1) }
                     @if !report.is_of_application() { td { (row.guarantee.describe()) } }
                 } } } }
@@ -78,8 +79,8 @@ fn finding(library: &str, number: usize, finding: &TestFinding) -> Markup {
         div class="timeline" {}
         h3 { "Steps" }
         p class="dim small" { (prose(legend(finding))) }
-        ol class="story steps" { @for (index, line) in finding.steps().iter().enumerate() {
-            li class=(diagram::mark(finding.steps(), index)) {
+        ol class="story steps" { @for (index, line) in finding.story.iter().enumerate() {
+            li class=(diagram::mark(&finding.story, index)) {
                 time { (moment(line.at)) }
                 span class="node" { (line.node) }
                 span class=(if line.kind == StoryLineKind::Detail { "text mono" } else { "text" }) { (line.text) }

@@ -1,6 +1,7 @@
 //! The gate's verdict as JUnit XML.
 
 use super::{case_of, suite_of, tolerated, xml};
+use crate::gaps;
 use crate::gate::{BaselineChange, GateVerdict};
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus};
 use std::collections::BTreeMap;
@@ -21,6 +22,7 @@ pub fn gate_junit(verdict: &GateVerdict<'_>) -> String {
         suites.entry(&cell.protocol).or_default().push(case_of(cell, tolerated(cell)));
     }
     let mut all = quick_junit::Report::new("locklab gate");
+    all.add_test_suites(gaps::junit(verdict.gaps()));
     for (name, cases) in suites {
         let mut suite = suite_of(name, verdict.report());
         suite.add_test_cases(cases);

@@ -1,14 +1,14 @@
 //! The summary of a search as JUnit XML.
 
-use super::{skipped, xml};
+use super::xml;
+use crate::gaps;
 use crate::summary::Summary;
-use crate::visible::visible_record;
+use locklab_text::visible::visible_record;
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 use std::collections::BTreeMap;
 
-/// Renders one case for each promise, which fails if the search found a violation. What the search
-/// did not cover is skipped.
-#[doc(hidden)]
+/// Renders one case for each promise, which fails if the search found a violation. Each gap is an
+/// error.
 pub fn search_junit(summary: &Summary) -> String {
     let summary = &*visible_record(summary);
     let mut suite = TestSuite::new("search");
@@ -34,10 +34,8 @@ pub fn search_junit(summary: &Summary) -> String {
             add(&row.protocol, &row.guarantee, TestCaseStatus::success());
         }
     }
-    for gap in summary.never() {
-        add("coverage", &gap, skipped("not covered by this search"));
-    }
     let mut all = quick_junit::Report::new("locklab");
+    all.add_test_suites(gaps::junit(&summary.gaps()));
     all.add_test_suite(suite);
     xml(&all)
 }

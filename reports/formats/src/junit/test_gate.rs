@@ -6,7 +6,6 @@ use crate::gate::{TestGate, is_exercised};
 use quick_junit::{TestCase, TestCaseStatus, TestSuite};
 
 /// Renders the verdict with exactly one failure for each regression. Known bugs are skipped cases.
-#[doc(hidden)]
 pub fn test_gate_junit(gate: &TestGate) -> String {
     let report = gate.report();
     let mut suite = TestSuite::new(&report.lock);
@@ -22,7 +21,7 @@ pub fn test_gate_junit(gate: &TestGate) -> String {
         suite.add_test_case(case);
     };
     for finding in gate.known_findings() {
-        add(finding.id(), Some(format!("known bug: {}", finding.summary)));
+        add(finding.id(), Some(format!("known bug: {}", finding.description())));
     }
     for guarantee in report.guarantees.iter().map(|row| row.guarantee) {
         let name = guarantee.to_string();

@@ -4,8 +4,9 @@
 //! tolerated.
 
 use super::{LoadReport, ReportCurve, ReportPoint};
-use crate::terminal::many;
+use locklab_scenarios::gap::Gap;
 use locklab_scenarios::story::span;
+use locklab_text::terminal::many;
 use std::fmt;
 use std::time::Duration;
 
@@ -58,13 +59,38 @@ impl fmt::Display for LoadChange {
     }
 }
 
+/// The reason why a load report cannot be compared with its baseline.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum LoadMismatch {
+    /// The scenario's name, the seeds or the rates differ.
+    #[error("it {before}, but this run {now}")]
+    Setting {
+        /// What the baseline uses, as a predicate.
+        before: String,
+        /// What the report uses.
+        now: String,
+    },
+    /// The baseline lacks some of its curves.
+    #[error("the command that wrote it was interrupted; record it again")]
+    Interrupted,
+    /// The scenario of this name has another hash.
+    #[error(
+        "the scenario `{0}` has changed, or was run with different `--servers-in` or \
+         `--group-commit` options"
+    )]
+    Scenario(String),
+}
+
 impl LoadReport {
-    /// Checks that this report can be held against an earlier one: both are of the same scenario, seeds and loads.
+    /// Checks that this report has the scenario, the seeds and the rates of an earlier one.
     ///
     /// # Errors
     ///
     /// Says what is different.
-    pub fn is_comparable(&self, before: &Self) -> Result<(), String> {
+    pub fn is_comparable(&self, before: &Self) -> Result<(), LoadMismatch> {
+        if before.missing.is_some() {
+            return Err(LoadMismatch::Interrupted);
+        }
         let rates = |load: &Self| match &load.rates[..] {
             [] => "searches for the saturation point".to_owned(),
             rates => format!("uses the rates {rates:?}"),
@@ -75,16 +101,12 @@ impl LoadReport {
         let scenario = |load: &Self| format!("uses the scenario `{}`", load.scenario);
         for of in [scenario, seeds, rates] as [fn(&Self) -> String; 3] {
             if of(before) != of(self) {
-                return Err(format!("it {}, but this run {}", of(before), of(self)));
+                return Err(LoadMismatch::Setting { before: of(before), now: of(self) });
             }
         }
         match before.hash == self.hash {
             true => Ok(()),
-            false => Err(format!(
-                "the scenario `{}` has changed, or was run with different `--servers-in` or \
-                 `--group-commit` options",
-                self.scenario
-            )),
+            false => Err(LoadMismatch::Scenario(self.scenario.clone())),
         }
     }
 }
@@ -99,6 +121,14 @@ pub fn worse(before: &LoadReport, now: &LoadReport) -> Vec<LoadChange> {
         }
     });
     changes.collect()
+}
+
+/// Returns a gap for each curve with which an earlier report has nothing to compare.
+pub fn missing_from(before: &LoadReport, now: &LoadReport) -> Vec<Gap> {
+    let known =
+        Vec::from_iter(before.curves.iter().filter(|it| it.is_measured()).map(ReportCurve::title));
+    let titles = now.curves.iter().map(ReportCurve::title).filter(|it| !known.contains(it));
+    titles.map(|subject| Gap::NotInBaseline { subject }).collect()
 }
 
 fn of_curve(curve: String, before: &ReportCurve, now: &ReportCurve) -> Vec<LoadChange> {
@@ -158,11 +188,12 @@ mod tests {
             schema: SCHEMA.to_owned(),
             version: "0.1.0".to_owned(),
             scenario: "load".to_owned(),
-            hash: String::new(),
+            hash: Default::default(),
             rates: Vec::new(),
             first_seed: 1,
             seeds: 3,
             missing: None,
+            gaps: Vec::new(),
             curves: vec![curve],
         }
     }
@@ -206,9 +237,12 @@ mod tests {
                 "it uses the rates [10], but this run searches",
             ),
             (LoadReport { scenario: "far".to_owned(), ..load(1, 1) }, "it uses the scenario `far`"),
-            (LoadReport { hash: "1".to_owned(), ..load(1, 1) }, "`load` has changed"),
+            (
+                LoadReport { hash: crate::report::ScenarioHash("1".to_owned()), ..load(1, 1) },
+                "`load` has changed",
+            ),
         ] {
-            let why = now.is_comparable(&other).expect_err("they are of something else");
+            let why = now.is_comparable(&other).expect_err("they differ").to_string();
             assert!(why.contains(words), "{why}");
         }
     }

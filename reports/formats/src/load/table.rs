@@ -2,7 +2,7 @@
 
 use super::{LoadReport, ReportCurve, ReportPoint, share, time};
 use crate::tables::painted;
-use crate::terminal::{Terminal, TextStyle, many};
+use locklab_text::terminal::{Terminal, TextStyle};
 
 /// A table with a line for each load of each lock, and below it what the words in it mean.
 pub fn table(load: &LoadReport, terminal: &Terminal) -> String {
@@ -16,10 +16,7 @@ pub fn table(load: &LoadReport, terminal: &Terminal) -> String {
             page += &over_time(curve, point, terminal);
         }
     }
-    if let Some(missing) = load.missing {
-        let text = format!("PARTIAL: interrupted with {} missing.", are(missing));
-        page += &format!("\n{}\n", terminal.paint(TextStyle::Bad, &text));
-    }
+    page += &crate::gaps::text(&load.gaps, terminal);
     let legend = "Latency is measured from the scheduled arrival of a request, even if its client was \
          still busy, and excludes the first election and each client's first lock. `served` counts grants made before \
          the run ended. `busy` is the utilization of the busiest server. `knee` marks the highest \
@@ -41,11 +38,6 @@ fn over_time(curve: &ReportCurve, point: &ReportPoint, terminal: &Terminal) -> S
         curve.title(),
         point.offered
     )
-}
-
-/// So many curves, and the verb that goes with them.
-fn are(curves: usize) -> String {
-    format!("{} {}", many(curves as u64, "curve"), if curves == 1 { "is" } else { "are" })
 }
 
 fn row(curve: &ReportCurve, position: usize, point: &ReportPoint) -> Vec<(TextStyle, String)> {
@@ -100,11 +92,12 @@ mod tests {
             schema: super::super::SCHEMA.to_owned(),
             version: "0.1.0".to_owned(),
             scenario: "load".to_owned(),
-            hash: String::new(),
+            hash: Default::default(),
             rates: Vec::new(),
             first_seed: 1,
             seeds: 1,
             missing: Some(2),
+            gaps: vec![locklab_scenarios::gap::Gap::MissingCurves { curves: 2 }],
             curves: vec![curve],
         };
         let page = table(&load, &Terminal::plain(100));
@@ -114,7 +107,7 @@ mod tests {
             "ttl x 4 from asia 50 99 % 2 ms 4 ms - 1 ms 42 %",
             "100 99 % 3 ms 6 ms - 1 ms 42 % knee",
             "200 99 % 900 ms 1.8 s - 1 ms 42 % saturated",
-            "PARTIAL: interrupted with 2 curves are missing.",
+            "INCOMPLETE: the command was interrupted before 2 of its curves.",
         ] {
             assert!(lines.iter().any(|found| found == line), "`{line}` is not in\n{page}");
         }

@@ -2,22 +2,25 @@
 
 use super::{MAX_LISTED, WARNING, expected_violations, table};
 use crate::escaped::{escaped, write_command};
+use crate::exit::Exit;
+use crate::gaps;
 use crate::gate::{BaselineChange, GateVerdict};
 use std::fmt::Write;
 
 /// Renders the gate's verdict as Markdown, with the regressions first.
 pub fn gate_markdown(verdict: &GateVerdict<'_>) -> String {
     let expected = verdict.expected_violations();
-    let headline = match (verdict.is_green(), expected.summary()) {
-        (false, _) => "\u{274c} Locklab: the gate is RED".to_owned(),
-        (true, Some(violations)) => {
+    let headline = match (verdict.exit(), expected.summary()) {
+        (Exit::Broken, _) => "\u{274c} Locklab: the gate is RED".to_owned(),
+        (Exit::Undecided, _) => format!("{WARNING} Locklab: the gate is inconclusive"),
+        (_, Some(violations)) => {
             format!("{WARNING} Locklab: the gate is green, with {violations}")
         }
-        (true, None) => "\u{2705} Locklab: the gate is green".to_owned(),
+        (_, None) => "\u{2705} Locklab: the gate is green".to_owned(),
     };
     let mut page = format!("## {headline}\n\n{}.\n\n", verdict.counts());
     list(verdict.regressions(), &mut page);
-    page.extend(verdict.undecided_note().map(|note| format!("{WARNING} {note}\n\n")));
+    page += &gaps::markdown(verdict.gaps());
     expected_violations(&expected, &mut page);
     if !verdict.other_changes().is_empty() {
         page.push_str("<details><summary>Other changes</summary>\n\n");

@@ -6,14 +6,14 @@ use crate::adapter_errors;
 use crate::escaped::{escaped, write_command};
 use crate::exit::Exit;
 use crate::gate::TestGate;
-use crate::terminal::Terminal;
-use crate::test_report::{conclusion, coverage, exit, facts, legend, story, verdict};
-use crate::visible::{visible, visible_record};
-use locklab_scenarios::test_report::{TestFinding, TestReport};
+use crate::test_report::exit;
+use locklab_test_report::{TestFinding, TestReport};
+use locklab_text::terminal::Terminal;
+use locklab_text::test_report::{conclusion, coverage, facts, legend, story, verdict};
+use locklab_text::visible::{visible, visible_record};
 use std::fmt::Write;
 
 /// Renders a report of `locklab test` as Markdown.
-#[doc(hidden)]
 pub fn test_markdown(report: &TestReport) -> String {
     let fatal = report.adapter_checks.iter().find(|check| check.is_fatal);
     let report = &*visible_record(report);
@@ -34,7 +34,6 @@ pub fn test_markdown(report: &TestReport) -> String {
 }
 
 /// Renders the gate's verdict on a report of `locklab test` as Markdown.
-#[doc(hidden)]
 pub fn test_gate_markdown(gate: &TestGate) -> String {
     let headline = match (gate.regressions(), gate.known_findings().next()) {
         ([], None) => "\u{2705} Locklab: the gate is green".to_owned(),
@@ -50,10 +49,10 @@ pub fn test_gate_markdown(gate: &TestGate) -> String {
 }
 
 /// Renders a finding as the text of an issue. `scenario` is its case as a scenario file.
-#[doc(hidden)]
 pub fn finding_markdown(
     finding: &TestFinding,
-    (library, server): (&str, &str),
+    library: &str,
+    server: &str,
     scenario: &str,
 ) -> String {
     let mut page = format!("# {}\n\n", escaped(&format!("{library}: {}", finding.title())));
@@ -63,7 +62,7 @@ pub fn finding_markdown(
     for (label, text) in facts {
         let _ = writeln!(page, "- **{label}:** {}", escaped(&text));
     }
-    let steps = fenced("text", &story(finding.steps(), &Terminal::plain(100)));
+    let steps = fenced("text", &story(&finding.story, &Terminal::plain(100)));
     let _ = write!(page, "\n## Steps\n\n{}\n\n{steps}\n## Reproduce\n\n", legend(finding));
     let scenario: String = scenario.lines().map(|line| format!("{}\n", visible(line))).collect();
     let _ = write!(
@@ -86,7 +85,7 @@ fn fenced(language: &str, lines: &str) -> String {
 fn findings<'a>(all: impl Iterator<Item = &'a TestFinding>, label: &str, page: &mut String) {
     let start = page.len();
     for finding in all.take(MAX_LISTED) {
-        let text = escaped(&format!("{}: {}", finding.title(), finding.summary));
+        let text = escaped(&format!("{}: {}", finding.title(), finding.description()));
         let _ = writeln!(page, "- **{label}** {text}");
         if !finding.replay.is_empty() {
             write_command(page, &finding.replay);
@@ -101,9 +100,9 @@ fn findings<'a>(all: impl Iterator<Item = &'a TestFinding>, label: &str, page: &
 fn table(report: &TestReport, page: &mut String) {
     let _ = writeln!(page, "| guarantee | {} |\n| --- | --- |", escaped(&report.lock));
     for row in &report.guarantees {
-        let name = match report.is_of_application() {
-            true => escaped(&report.name_of(row)).to_string(),
-            false => format!("`{}`", row.guarantee),
+        let name = match &row.invariant {
+            Some(name) => escaped(name).to_string(),
+            None => format!("`{}`", row.guarantee),
         };
         let _ = writeln!(page, "| {name} | {} |", verdict(report, row).1);
     }
@@ -111,8 +110,8 @@ fn table(report: &TestReport, page: &mut String) {
         format!("Limit of the design: {} assumes that {}", limit.guarantee, limit.assumption)
     });
     let problems = report.adapter_checks.iter().filter_map(|check| check.problem.clone());
-    let warnings = report.named_warnings().map(|(_, warning)| warning.to_owned());
-    let accepted = report.accepted().map(|(name, reason)| format!("accepted {name}: {reason}"));
+    let warnings = report.warnings.0.iter().map(|it| it.text.clone());
+    let accepted = report.accepted.iter().map(|it| format!("accepted {}: {}", it.name, it.reason));
     for note in limits.chain(problems).chain(warnings).chain(accepted).take(MAX_LISTED) {
         let _ = write!(page, "\n- {}", escaped(&note));
     }

@@ -1,13 +1,13 @@
 //! One cell of the table: each of its words, with the evidence that it needs.
 
-use super::{KNOWN_MARK, SAFE_RUNS, Searches, known};
-use crate::advice::Counterexample;
-use crate::advice::wording::duration;
+use super::{KNOWN_MARK, SAFE_RUNS, known};
 use crate::report::Report;
-use crate::terminal::TextStyle;
+use locklab_limits::advice::Counterexample;
+use locklab_limits::wording::duration;
 use locklab_scenarios::questions::{
     Evidence, Harm, Question, RunId, STALL_MS, SafetyEvidence, Stall, Worst,
 };
+use locklab_text::terminal::TextStyle;
 
 /// What happens to the protected data.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -59,7 +59,8 @@ pub(crate) struct Word {
 
 impl Answer {
     /// Answers a question from everything that a report knows about this lock.
-    pub fn of(report: &Report, searches: Option<&Searches>, lock: &str, row: Question) -> Self {
+    pub fn of(report: &Report, lock: &str, row: Question) -> Self {
+        let searches = report.searches.as_ref();
         let column = searches.and_then(|searches| searches.columns.get(lock));
         let alone = |row| {
             let mut answer = match searches.and_then(|searches| searches.evidence(lock, row)) {

@@ -1,7 +1,7 @@
 //! Says in a few sentences how the locks of a table differ.
 
 use super::{Answer, KNOWN_MARK, OutcomeTable, Safety};
-use crate::advice::wording::list;
+use locklab_limits::wording::list;
 use locklab_scenarios::questions::Stall;
 
 /// A weakness, with its verb phrase in the singular and in the plural.

@@ -1,10 +1,9 @@
 //! The time without a working leader, which replaces availability in a scenario of elections.
 
-use super::Searches;
-use crate::advice::wording::duration;
 use crate::report::{Report, ReportHarm, ReportMeasures};
 use crate::scenario_title;
-use locklab_protocols::application::{Purpose, Workload};
+use locklab_contract::application::{Purpose, Workload};
+use locklab_limits::wording::duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -28,7 +27,7 @@ pub struct Election {
 }
 
 /// Returns one line for each lock and scenario.
-pub(crate) fn lines(searches: Option<&Searches>) -> Vec<String> {
+pub(crate) fn lines(report: &Report) -> Vec<String> {
     let line = |election: &Election| {
         let mut gaps = election.longest_gaps_ms.clone();
         gaps.sort_unstable();
@@ -40,7 +39,7 @@ pub(crate) fn lines(searches: Option<&Searches>) -> Vec<String> {
             duration(*gaps.last()?),
         ))
     };
-    searches.iter().flat_map(|it| &it.elections).filter_map(line).collect()
+    report.searches.iter().flat_map(|it| &it.elections).filter_map(line).collect()
 }
 
 /// Returns true if these runs elect a leader. A report stores a purpose only as its harms.

@@ -1,11 +1,11 @@
 //! What a report knows about a row besides its search: fixed scenarios, and the limits, which
 //! include the violations of real products. These can make a cell worse, but never safe.
 
-use super::{Answer, Column, Example, Safety};
-use crate::advice::{Counterexample, FaultOutcome, LockLimits};
+use super::{Answer, Example, Safety};
 use crate::report::{Report, ReportCell, ReportScenario};
-use locklab_protocols::contract::Guarantee;
-use locklab_scenarios::limits::Trial;
+use locklab_contract::contract::Guarantee;
+use locklab_limits::advice::{Column, Counterexample, FaultOutcome, LockLimits};
+use locklab_limits::limits::Trial;
 use locklab_scenarios::questions::{Harm, JobOutcome, Question, RunId};
 use std::time::Duration;
 
@@ -82,12 +82,12 @@ fn fixed_cells<'a>(
     lock: &str,
     row: Question,
 ) -> Vec<(&'a ReportScenario, &'a ReportCell)> {
-    let names = row.scenario_names();
+    let names = locklab_comparison::fixed::scenario_names(row);
     let is_affected = |scenario: &&ReportScenario| {
         let runs =
             report.measures.iter().find(|it| it.protocol == lock && it.scenario == scenario.name);
         let hits =
-            runs.zip(scenario.faults.first()).and_then(|(it, fault)| it.bites.get(&fault.kind));
+            runs.zip(scenario.faults.first()).and_then(|(it, fault)| it.hits.get(&fault.kind));
         hits.is_some_and(|count| *count > 0)
     };
     let scenarios =

@@ -1,29 +1,14 @@
-//! The results of the searches behind the table, and the report that contains them.
+//! The results of the searches behind the table.
 
-use super::{Column, Election, Sweep};
-use crate::envelope::LeaseTime;
-use crate::merge::merge;
-use crate::report::{
-    Report, ReportCell, ReportError, ReportFailure, ReportMeasures, ReportScenario, text_of,
-};
-use locklab_protocols::text::UsageError;
-use locklab_scenarios::questions::{Costs, Evidence, JobOutcome, Question, RunId};
+use super::{Election, Sweep};
+use crate::report::{Report, ReportCell, ReportFailure, ReportMeasures, ReportScenario};
+use locklab_comparison::costs::Costs;
+use locklab_limits::advice::Column;
+use locklab_limits::envelope::LeaseTime;
+use locklab_scenarios::questions::{Evidence, JobOutcome, Question, RunId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The results of a comparison.
-// `Report` is a released struct, and cannot gain the second field.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, JsonSchema)]
-#[schemars(rename = "Report", deny_unknown_fields)]
-pub struct SearchedReport {
-    /// The runs of scenarios.
-    #[serde(flatten)]
-    pub report: Report,
-    /// The searches behind the table of `compare`; omitted if there were none.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub searches: Option<Searches>,
-}
 
 /// What `compare` measures besides the verdicts of its scenarios.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
@@ -95,7 +80,7 @@ impl Searches {
     }
 
     /// The number of runs of all searches.
-    pub(crate) fn runs(&self) -> u64 {
+    pub fn runs(&self) -> u64 {
         self.evidence.iter().map(|evidence| evidence.runs).fold(0, u64::saturating_add)
     }
 
@@ -134,7 +119,7 @@ impl Searches {
     }
 
     /// Adds the searches of a later shard, and drops the runs that no longer show anything.
-    fn add(mut self, later: Self) -> Self {
+    pub(crate) fn add(mut self, later: Self) -> Self {
         let pairs = self.evidence.into_iter().zip(later.evidence);
         self.evidence = pairs.map(|(known, more)| known.and(more)).collect();
         for (known, more) in self.elections.iter_mut().zip(later.elections) {
@@ -151,77 +136,35 @@ impl Searches {
     }
 }
 
-impl From<Report> for SearchedReport {
-    fn from(report: Report) -> Self {
-        Self { report, searches: None }
-    }
-}
-
-impl SearchedReport {
-    /// Combines both. Unless the report is a shard, it gains the runs that violate a promise.
-    pub fn new(mut report: Report, mut searches: Option<Searches>) -> Self {
+impl Report {
+    /// Adds the searches. Unless the report is a shard, it gains the runs that violate a promise.
+    #[must_use]
+    pub fn with_searches(mut self, mut searches: Option<Searches>) -> Self {
         searches.iter_mut().for_each(Searches::withdraw_refuted_limits);
-        let complete = searches.as_mut().filter(|_| report.shard.is_none());
+        let complete = searches.as_mut().filter(|_| self.shard.is_none());
         for violation in complete.into_iter().flat_map(|it| it.violations.drain(..)) {
             let ReportFailure { protocol, scenario, .. } = &violation.witness.run;
-            if !report
-                .measures
-                .iter()
-                .any(|it| it.protocol == *protocol && it.scenario == *scenario)
+            if !self.measures.iter().any(|it| it.protocol == *protocol && it.scenario == *scenario)
             {
-                violation.witness.add_to(&mut report);
-                report.cells.extend(violation.cells);
-                report.measures.extend(violation.measures);
+                violation.witness.add_to(&mut self);
+                self.cells.extend(violation.cells);
+                self.measures.extend(violation.measures);
             }
         }
-        Self { report, searches }
+        Self { searches, ..self }
     }
 
-    /// Returns the report without the runs that its searches added. A baseline must not list
-    /// those, because the next search finds others.
-    pub fn without_found_runs(self) -> Report {
-        let Self { mut report, searches } = self;
+    /// Removes the searches and the runs that they added. A baseline must not list those runs,
+    /// because the next search finds others.
+    #[must_use]
+    pub fn without_found_runs(mut self) -> Self {
+        let searches = self.searches.take();
         for (_, run) in searches.iter().flat_map(Searches::violating_runs) {
-            report.scenarios.retain(|scenario| scenario.name != run.scenario);
-            report.cells.retain(|cell| cell.scenario != run.scenario);
-            report.measures.retain(|row| row.scenario != run.scenario);
-            report.failures.retain(|failure| failure.scenario != run.scenario);
+            self.scenarios.retain(|scenario| scenario.name != run.scenario);
+            self.cells.retain(|cell| cell.scenario != run.scenario);
+            self.measures.retain(|row| row.scenario != run.scenario);
+            self.failures.retain(|failure| failure.scenario != run.scenario);
         }
-        report
-    }
-
-    /// Returns the text of its file.
-    pub fn to_json(&self) -> String {
-        text_of(self)
-    }
-
-    /// Reads a report.
-    ///
-    /// # Errors
-    ///
-    /// As [`Report::from_json`].
-    pub fn from_json(text: &str) -> Result<Self, ReportError> {
-        crate::report::read(text)
-    }
-
-    /// Merges shards, each with its name for messages.
-    ///
-    /// # Errors
-    ///
-    /// As [`merge`], and if only some of them have searches.
-    pub fn merge(mut shards: Vec<(String, Self)>) -> Result<Self, UsageError> {
-        shards.sort_by_key(|(_, it)| (it.report.seeds.first, it.report.shard.map(|it| it.number)));
-        let lacking = shards.iter().find(|(_, it)| it.searches.is_none()).map(|it| it.0.clone());
-        let searches = shards.iter_mut().filter_map(|(_, it)| it.searches.take());
-        let searches = searches.reduce(Searches::add);
-        let report = merge(shards.into_iter().map(|(name, it)| (name, it.report)).collect())?;
-        match lacking.filter(|_| searches.is_some()) {
-            Some(name) => Err(format!(
-                "`{name}` lacks the searches that other shards have: it was interrupted, or is \
-                 from another build; run that shard again"
-            )
-            .into()),
-            None => Ok(Self::new(report, searches)),
-        }
+        self
     }
 }

@@ -1,7 +1,7 @@
 //! A comparison in which one setting or number varies.
 
 use super::{Answer, OutcomeTable, Row, Word};
-use crate::advice::wording::{duration, list};
+use locklab_limits::wording::{duration, list};
 use locklab_scenarios::questions::{FENCED, Question, STALL, STALL_MS, Stall};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -1,17 +1,16 @@
 //! The settings of a comparison.
 
-use crate::ReplayCommands;
-use locklab_protocols::contract::{Assumption, Fencing, Guarantee, Promise};
+use super::ScenarioHash;
+use locklab_contract::contract::{Assumption, Fencing, Guarantee, Promise};
+use locklab_contract::text::UsageError;
+use locklab_contract::time::nanos;
 use locklab_protocols::profiles;
-use locklab_protocols::stable_hash::StableHasher;
-use locklab_protocols::text::UsageError;
-use locklab_protocols::time::nanos;
 use locklab_scenarios::catalogue::guests::{MAX_COMPARED, missing_capability};
 use locklab_scenarios::registry::{RegisteredLock, Registry};
+use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::{Scenario, SettingsTable};
-use locklab_scenarios::sim::fault::Tier;
-use locklab_scenarios::sim::fault::{Fault, FaultDuration};
 use locklab_scenarios::{catalogue, promise};
+use locklab_sim::fault::{Fault, FaultDuration, Tier};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -48,7 +47,7 @@ impl Seeds {
     pub const USUAL: u64 = 20;
 
     /// After so many runs most verdicts are clear.
-    const USUAL_LEAST: u64 = 3;
+    const DEFAULT_MIN: u64 = 3;
 
     /// All of so many seeds from this on, for each pair.
     pub const fn all(first: u64, count: u64) -> Self {
@@ -58,7 +57,7 @@ impl Seeds {
     /// The seeds for the whole catalogue: as many as a clear verdict needs, and up to
     /// [as many](Self::USUAL) as the catalogue may ask for.
     pub const fn while_in_doubt(first: u64) -> Self {
-        Self { first, count: Self::USUAL, at_least: Some(Self::USUAL_LEAST) }
+        Self { first, count: Self::USUAL, at_least: Some(Self::DEFAULT_MIN) }
     }
 
     /// The seed after the last.
@@ -147,9 +146,10 @@ pub struct ReportAssumption {
 pub struct ReportScenario {
     /// Its name.
     pub name: String,
-    /// A hash of its fully expanded text, as 16 hexadecimal digits. Scenarios with equal hashes are
-    /// identical.
-    pub hash: String,
+    /// A hash of everything in it that affects a run or its verdict. It follows its version and a
+    /// colon, and hashes of different versions cannot be compared.
+    #[schemars(with = "String")]
+    pub hash: ScenarioHash,
     /// A description.
     pub about: String,
     /// The source.
@@ -234,7 +234,7 @@ impl ReportContext<'_> {
     }
 
     /// The protocols that a scenario is not for, by scenario and reason.
-    pub fn not_run(&self) -> Vec<ReportNotRun> {
+    pub(crate) fn not_run(&self) -> Vec<ReportNotRun> {
         let mut not_run: Vec<ReportNotRun> = Vec::new();
         for scenario in self.scenarios {
             let first = not_run.len();
@@ -276,7 +276,7 @@ impl ReportScenario {
     pub fn of(scenario: &Scenario, calls: &ReplayCommands) -> Self {
         Self {
             name: scenario.name.clone(),
-            hash: format!("{:016x}", StableHasher::hash_of(&scenario.to_toml())),
+            hash: ScenarioHash::of(scenario),
             about: words(&scenario.about),
             source: words(&scenario.source),
             call: calls.call(&scenario.name),
@@ -374,6 +374,9 @@ impl From<&Assumption> for ReportAssumption {
             }
             Assumption::ClientsAtMost(most) => ("clients-at-most", Some(u64::from(*most))),
             Assumption::TimeFor(pace) => ("time-for-recovery", Some(nanos(pace.recovery))),
+            Assumption::TimeForUndeclaredPace { recovery } => {
+                ("time-for-recovery", recovery.map(nanos))
+            }
             Assumption::TimeForQuestions(every) => ("time-for-questions", Some(nanos(*every))),
             Assumption::ServiceTimeAtMost(most) => ("service-time-at-most", Some(nanos(*most))),
             Assumption::NoSessionEnded => ("no-session-ended", None),

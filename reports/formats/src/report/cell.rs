@@ -1,9 +1,9 @@
 //! The result for one guarantee of one protocol in one scenario.
 
-use super::ReportError;
-use crate::ReplayCommands;
-use locklab_protocols::contract::Guarantee;
-use locklab_scenarios::judge::{Assessment, Cell, Expectation, VerdictCounts};
+use crate::read::ReadError;
+use locklab_contract::contract::Guarantee;
+use locklab_scenarios::judge::{Assessment, Cause, Cell, Expectation, VerdictCounts};
+use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::ExpectedVerdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -48,7 +48,8 @@ pub struct ReportCell {
     /// One line: the first violation, why it is unknown, or why it was not exercised. For a model
     /// check that holds, the bounds.
     pub reason: String,
-    /// The smallest seed that violated it.
+    /// The smallest seed that violated it. A panic comes before other violations, and then one that
+    /// the faults do not explain.
     pub first_broken_seed: Option<u64>,
     /// How that run violated it.
     pub first_broken: Option<RunReason>,
@@ -118,13 +119,24 @@ pub struct RunReason {
     pub seed: u64,
     /// A description.
     pub reason: String,
+    /// True if the violation is the panic of a node, which is a bug whatever the lock promises.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub panic: bool,
+    /// True if the seed also violates the guarantee without the faults that would excuse it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub not_the_fault: bool,
 }
 
 impl ReportCell {
     pub(crate) fn of(cell: &Cell, calls: &ReplayCommands) -> Self {
         let replayed = |seed| calls.replay(&cell.scenario, &cell.protocol, seed);
-        let reason = |first: &Option<(u64, String)>| {
-            first.as_ref().map(|(seed, reason)| RunReason { seed: *seed, reason: reason.clone() })
+        let reason = |first: &Option<(u64, String)>, cause| {
+            first.as_ref().map(|(seed, reason)| RunReason {
+                seed: *seed,
+                reason: reason.clone(),
+                panic: cause == Cause::Panic,
+                not_the_fault: cause == Cause::NotTheFault,
+            })
         };
         let counts = &cell.counts;
         Self {
@@ -146,9 +158,9 @@ impl ReportCell {
             break_rate: ShareRange { least: cell.break_rate.least, most: cell.break_rate.most },
             reason: cell.reason.clone(),
             first_broken_seed: cell.first_broken_seed,
-            first_broken: reason(&counts.first_broken),
-            first_unknown: reason(&counts.first_unknown),
-            first_not_exercised: reason(&counts.first_not_exercised),
+            first_broken: reason(&counts.first_broken, counts.first_cause),
+            first_unknown: reason(&counts.first_unknown, Cause::default()),
+            first_not_exercised: reason(&counts.first_not_exercised, Cause::default()),
             replay: cell.first_broken_seed.map(replayed),
         }
     }
@@ -164,13 +176,23 @@ impl ReportCell {
             unknown: self.unknown_runs,
             not_exercised: self.not_exercised_runs,
             first_broken: first(&self.first_broken),
+            first_cause: self.cause(),
             first_unknown: first(&self.first_unknown),
             first_not_exercised: first(&self.first_not_exercised),
         }
     }
 
+    /// The worst cause of its violations.
+    pub(crate) fn cause(&self) -> Cause {
+        match self.first_broken {
+            Some(RunReason { panic: true, .. }) => Cause::Panic,
+            Some(RunReason { not_the_fault: true, .. }) => Cause::NotTheFault,
+            _ => Cause::Scenario,
+        }
+    }
+
     /// The guarantee that it is about.
-    pub(crate) fn guarantee(&self) -> Result<Guarantee, ReportError> {
+    pub(crate) fn guarantee(&self) -> Result<Guarantee, ReadError> {
         guarantee(&self.guarantee)
     }
 
@@ -180,7 +202,7 @@ impl ReportCell {
     }
 
     /// The letter of its guarantee in tables.
-    pub fn letter(&self) -> char {
+    pub(crate) fn letter(&self) -> char {
         Guarantee::named(&self.guarantee).map_or('*', Guarantee::letter)
     }
 
@@ -191,22 +213,22 @@ impl ReportCell {
 
     /// Returns true if it is not as it should be. That a comparison was stopped before all runs
     /// were made says nothing against anybody.
-    pub fn is_complaint(&self) -> bool {
+    pub(crate) fn is_complaint(&self) -> bool {
         let stopped = self.standing == CellAssessment::Undecided && self.missing_runs > 0;
         self.standing != CellAssessment::AsExpected && !stopped
     }
 
     /// The guarantee, and what is expected of it.
-    pub(crate) fn expectation(&self) -> Result<(Guarantee, Expectation), ReportError> {
+    pub(crate) fn expectation(&self) -> Result<(Guarantee, Expectation), ReadError> {
         let (expected, promised) = (self.expected.map(ExpectedVerdict::from), self.promised);
         Ok((self.guarantee()?, Expectation { expected, promised }))
     }
 
     /// Checks that it does not contradict itself.
-    pub(super) fn is_sound(&self) -> Result<(), ReportError> {
+    pub(super) fn is_sound(&self) -> Result<(), ReadError> {
         let parts = [self.held_runs, self.broken_runs, self.unknown_runs, self.not_exercised_runs];
         let sum = parts.iter().fold(0_u64, |sum, part| sum.saturating_add(*part));
-        let wrong = |what: &str| Err(ReportError(format!("inconsistent data: {what}")));
+        let wrong = |what: &str| Err(ReadError::Invalid(format!("inconsistent data: {what}")));
         if sum > self.runs {
             return wrong(&format!("{} has {} runs but {sum} verdicts", self.name(), self.runs));
         }
@@ -227,13 +249,13 @@ impl ReportCell {
 }
 
 /// The guarantee with this name.
-pub(super) fn guarantee(name: &str) -> Result<Guarantee, ReportError> {
-    Guarantee::named(name).ok_or_else(|| ReportError(format!("unknown guarantee `{name}`")))
+pub(super) fn guarantee(name: &str) -> Result<Guarantee, ReadError> {
+    Guarantee::named(name).ok_or_else(|| ReadError::Invalid(format!("unknown guarantee `{name}`")))
 }
 
 impl ReportVerdict {
     /// Its name.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         ExpectedVerdict::from(self).name()
     }
 }

@@ -1,7 +1,9 @@
 //! Adds runs on further seeds to a report.
 
-use super::{Report, ReportCell, ReportError, ReportMeasures, ReportRuns};
-use locklab_scenarios::judge::{Expectations, MeasureRow, judge};
+use super::{Report, ReportCell, ReportMeasures, ReportRuns};
+use crate::read::ReadError;
+use locklab_comparison::measures::MeasureRow;
+use locklab_scenarios::judge::{Expectations, judge};
 use std::collections::BTreeMap;
 
 impl Report {
@@ -10,8 +12,7 @@ impl Report {
     ///
     /// A pair is replaced only if `longer` begins with the same runs, since this report may come
     /// from another build.
-    #[doc(hidden)]
-    pub fn extend_with(&mut self, longer: &Self) -> Result<usize, ReportError> {
+    pub fn extend_with(&mut self, longer: &Self) -> Result<usize, ReadError> {
         let (calls, old_cells, new_cells) = (self.calls(), self.by_pair(), longer.by_pair());
         let new_rows = BTreeMap::from_iter(longer.measures.iter().map(|row| (key(row), row)));
         let (mut cells, mut measures, mut replaced) = (Vec::new(), Vec::new(), 0);

@@ -2,9 +2,9 @@
 
 use super::{Report, ReportContext};
 use crate::diagram::Diagram;
-use locklab_protocols::contract::Guarantee;
-use locklab_protocols::spec::Verdict;
-use locklab_protocols::time::Time;
+use locklab_contract::contract::Guarantee;
+use locklab_contract::time::Time;
+use locklab_core::spec::Verdict;
 use locklab_scenarios::recorded_run::{RecordedRun, RepeatableRun};
 use locklab_scenarios::story::{self, ALL_TIME, LineKind, StoryLine};
 use rayon::prelude::*;
@@ -23,7 +23,7 @@ pub struct ReportFailure {
     /// The seed.
     pub seed: u64,
     /// The guarantees that it violated, in order of time.
-    pub breaks: Vec<ReportBreak>,
+    pub breaks: Vec<ReportViolation>,
     /// Its story.
     pub story: Vec<ReportLine>,
     /// Its timeline.
@@ -35,7 +35,7 @@ pub struct ReportFailure {
 /// A violation of a guarantee in a run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct ReportBreak {
+pub struct ReportViolation {
     /// The guarantee.
     pub guarantee: String,
     /// When it happened.
@@ -63,17 +63,18 @@ impl ReportFailure {
     pub fn of(
         run: &dyn RecordedRun,
         story: &[StoryLine],
-        (protocol, scenario): (&str, &str),
+        protocol: &str,
+        scenario: &str,
         replay: String,
     ) -> Self {
         let (outcome, diagram) = (run.outcome(), Diagram::in_short(run, story));
         let broken = outcome.verdicts.iter().filter_map(|(guarantee, verdict)| match verdict {
-            Verdict::Broken { at, reason } => Some((*at, *guarantee, reason)),
+            Verdict::Broken { at, reason, .. } => Some((*at, *guarantee, reason)),
             Verdict::Held | Verdict::Unknown { .. } | Verdict::NotExercised { .. } => None,
         });
         let mut broken: Vec<(Time, Guarantee, &String)> = broken.collect();
         broken.sort();
-        let breaks = broken.into_iter().map(|(at, guarantee, reason)| ReportBreak {
+        let breaks = broken.into_iter().map(|(at, guarantee, reason)| ReportViolation {
             guarantee: guarantee.name().to_owned(),
             at: at.0,
             reason: reason.clone(),
@@ -108,7 +109,7 @@ impl ReportFailure {
             let run = RepeatableRun::new(|record| lock.run(scenario, *seed, record));
             let story = story::excerpt(&run, ALL_TIME);
             let replay = ran.calls.replay(name, protocol, *seed);
-            Some(Self::of(&run, &story, (protocol, name), replay))
+            Some(Self::of(&run, &story, protocol, name, replay))
         };
         runs.par_iter().filter_map(tell).collect()
     }

@@ -1,8 +1,8 @@
 //! Describes a fault together with the time or event that starts it.
 
-use locklab_protocols::contract::Trigger;
-use locklab_scenarios::sim::fault::{Fault, StrikeTime, Targets};
+use locklab_contract::contract::Trigger;
 use locklab_scenarios::story::span;
+use locklab_sim::fault::{Fault, StrikeTime, Targets};
 
 /// Returns a line such as `when a client is granted a lock: pause of that node for 15s`.
 pub(super) fn describe(fault: &Fault) -> String {

@@ -1,6 +1,6 @@
 //! JSON with one record per line, which is compact and produces readable diffs.
 
-use crate::visible::is_hidden;
+use locklab_contract::text::is_hidden;
 use serde::Serialize;
 use serde_json::ser::{CompactFormatter, Formatter, Serializer};
 use std::io::{self, Write};

@@ -1,15 +1,18 @@
 //! The metrics of one lock in one scenario.
 
 use super::cell::guarantee;
-use super::{ReportCell, ReportError};
-use locklab_protocols::contract::Guarantee;
-use locklab_protocols::spec::{Goal, JobCounts};
-use locklab_protocols::time::nanos;
+use super::{ReportCell, upgrade};
+use crate::read::ReadError;
+use locklab_comparison::estimate::Estimate;
+use locklab_comparison::measures::{LatencyRanges, MeasureRow};
+use locklab_contract::contract::Guarantee;
+use locklab_contract::goal::Goal;
+use locklab_contract::time::nanos;
+use locklab_core::spec::JobCounts;
 use locklab_scenarios::judge::{
-    Estimate, Expectations, Latencies, LatencyRanges, MeasureRow, PooledMeasures, RunCounts,
-    SecondCounts, Totals, VerdictCounts,
+    Expectations, Latencies, PooledMeasures, RunCounts, SecondCounts, Totals, VerdictCounts,
 };
-use locklab_scenarios::sim::updates::Updates;
+use locklab_sim::updates::Updates;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -55,7 +58,8 @@ pub struct ReportMeasures {
     /// The 95 % confidence interval of the median recovery time; `null` with too few runs.
     pub recovery_middle_run: Option<(u64, u64)>,
     /// How often each kind of fault took effect.
-    pub bites: BTreeMap<String, u64>,
+    #[serde(rename = "bites")]
+    pub hits: BTreeMap<String, u64>,
     /// For each kind of fault, the number of runs in which it was healed early; omitted if empty.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub cut_short: BTreeMap<String, u64>,
@@ -221,7 +225,7 @@ impl From<&MeasureRow> for ReportMeasures {
             jobs: ReportJobs::of(row.jobs),
             recovery: row.recovery.map(|of| quantiles(of, None)),
             recovery_middle_run: row.recovery_of_runs,
-            bites: row.pooled.bites.clone(),
+            hits: row.pooled.hits.clone(),
             cut_short: row.pooled.cut_short.clone(),
             latencies: row.pooled.latencies.iter().map(|(time, count)| (*time, *count)).collect(),
             seconds: ReportSeconds::from(&row.pooled.seconds),
@@ -287,7 +291,7 @@ impl ReportMeasures {
     pub(super) fn is_sound<'a>(
         &self,
         cells: impl Iterator<Item = &'a ReportCell>,
-    ) -> Result<(), ReportError> {
+    ) -> Result<(), ReadError> {
         let totals = self.totals(cells)?;
         if totals.runs() != self.runs {
             let (said, found) = (self.runs, totals.runs());
@@ -297,13 +301,10 @@ impl ReportMeasures {
         let goals = goals(&self.goals)?;
         let known = Expectations { protocol, scenario, goals, ..Expectations::default() };
         let mut expected = Self::from(&MeasureRow::of(&known, &totals));
-        // Reports of earlier versions may have a narrower interval.
-        if let (Some(lost), Some(stored)) =
+        if let (Some(computed), Some(stored)) =
             (&mut expected.lost_updates_permille, self.lost_updates_permille)
-            && let (Some((least, most)), Some((low, high))) = (lost.within, stored.within)
-            && [least, low, lost.value, high, most].is_sorted()
         {
-            lost.within = stored.within;
+            upgrade::accept_narrower_interval(computed, stored);
         }
         if expected == *self {
             Ok(())
@@ -318,10 +319,10 @@ impl ReportMeasures {
     /// # Errors
     ///
     /// If the record contradicts itself, or names what this version does not know.
-    pub fn totals<'a>(
+    pub(crate) fn totals<'a>(
         &self,
         cells: impl Iterator<Item = &'a ReportCell>,
-    ) -> Result<Totals, ReportError> {
+    ) -> Result<Totals, ReadError> {
         let mut guarantees = BTreeMap::new();
         for cell in cells {
             let counts = cell.counts();
@@ -336,20 +337,20 @@ impl ReportMeasures {
             return self.contradicts("its per-second columns differ in length");
         };
         let latencies = self.latencies.iter().copied().collect();
-        let (bites, cut_short) = (self.bites.clone(), self.cut_short.clone());
-        let measures = PooledMeasures { runs, latencies, seconds, bites, cut_short };
+        let (hits, cut_short) = (self.hits.clone(), self.cut_short.clone());
+        let measures = PooledMeasures { runs, latencies, seconds, hits, cut_short };
         let (missing, reached) = (self.missing_runs, goals(&self.reached)?);
         Ok(Totals { missing, guarantees, reached, measures })
     }
 
     /// The goals that some run should reach.
-    pub(crate) fn wanted_goals(&self) -> Result<BTreeSet<Goal>, ReportError> {
+    pub(crate) fn wanted_goals(&self) -> Result<BTreeSet<Goal>, ReadError> {
         goals(&self.goals)
     }
 
-    fn contradicts<T>(&self, what: &str) -> Result<T, ReportError> {
+    fn contradicts<T>(&self, what: &str) -> Result<T, ReadError> {
         let (protocol, scenario) = (&self.protocol, &self.scenario);
-        Err(ReportError(format!("inconsistent data for {protocol} in {scenario}: {what}")))
+        Err(ReadError::Invalid(format!("inconsistent data for {protocol} in {scenario}: {what}")))
     }
 }
 
@@ -366,17 +367,8 @@ impl ReportSeconds {
 }
 
 impl ReportRuns {
-    /// Thousandths of a sync for each grant; `None` without a grant, or if writes are recorded and syncs are not.
-    pub(crate) fn syncs_per_grant_permille(&self) -> Option<u64> {
-        let sum = |column: &[u64]| column.iter().copied().map(u128::from).sum::<u128>();
-        if self.syncs.is_empty() && sum(&self.disk_writes) > 0 {
-            return None;
-        }
-        (1000 * sum(&self.syncs)).checked_div(sum(&self.grants))?.try_into().ok()
-    }
-
     /// The runs by their seeds; `None` if the columns differ in length or a seed is there twice.
-    fn runs(&self) -> Result<Option<BTreeMap<u64, RunCounts>>, ReportError> {
+    fn runs(&self) -> Result<Option<BTreeMap<u64, RunCounts>>, ReadError> {
         let rows = self.seed.len();
         let numbers = [
             &self.grants,
@@ -399,7 +391,7 @@ impl ReportRuns {
         let mut runs = BTreeMap::new();
         for (row, seed) in self.seed.iter().enumerate() {
             let names = self.broken[row].iter();
-            let broken: Result<BTreeSet<Guarantee>, ReportError> =
+            let broken: Result<BTreeSet<Guarantee>, ReadError> =
                 names.map(|name| guarantee(name)).collect();
             let [grants, messages, disk_writes, rejected_stale, served, waited] =
                 numbers.map(|column| column[row]);
@@ -433,10 +425,10 @@ impl ReportRuns {
 }
 
 /// The goals with these names.
-fn goals(names: &[String]) -> Result<BTreeSet<Goal>, ReportError> {
+fn goals(names: &[String]) -> Result<BTreeSet<Goal>, ReadError> {
     let goal = |name: &String| {
         let found = Goal::ALL.into_iter().find(|goal| goal.name() == name.as_str());
-        found.ok_or_else(|| ReportError(format!("unknown goal `{name}`")))
+        found.ok_or_else(|| ReadError::Invalid(format!("unknown goal `{name}`")))
     };
     names.iter().map(goal).collect()
 }

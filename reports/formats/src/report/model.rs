@@ -5,14 +5,15 @@
 //! their checks are stored alongside with bounds and counterexamples. A report whose model cell
 //! disagrees with its check is rejected.
 
-use locklab_protocols::text::UsageError;
+use locklab_contract::text::UsageError;
 mod cells;
 #[cfg(test)]
 mod tests;
 
-use super::{CellSource, Report, ReportCell, ReportError};
+use super::{CellSource, Report, ReportCell};
 use crate::checks::{self, CheckedConfiguration, Commands, sound};
 use crate::exit::Exit;
+use crate::read::ReadError;
 use std::collections::BTreeMap;
 
 /// The result of joining checks to a report.
@@ -48,7 +49,7 @@ impl Report {
     }
 
     /// The cells of one check, in the order of its guarantees.
-    pub fn cells_of<'a>(
+    pub(crate) fn cells_of<'a>(
         &'a self,
         check: &'a CheckedConfiguration,
     ) -> impl Iterator<Item = &'a ReportCell> {
@@ -58,7 +59,7 @@ impl Report {
     }
 
     /// The checks of a protocol.
-    pub fn checks_of<'a>(
+    pub(crate) fn checks_of<'a>(
         &'a self,
         protocol: &'a str,
     ) -> impl Iterator<Item = &'a CheckedConfiguration> {
@@ -117,9 +118,9 @@ impl Report {
     }
 
     /// Makes sure that its checks can be, that they are of its protocols, and that its cells say what they do.
-    pub(super) fn model_is_sound(&self) -> Result<(), ReportError> {
-        let wrong = |what: String| Err(ReportError(format!("inconsistent data: {what}")));
-        sound(&self.checks).map_err(ReportError)?;
+    pub(super) fn model_is_sound(&self) -> Result<(), ReadError> {
+        let wrong = |what: String| Err(ReadError::Invalid(format!("inconsistent data: {what}")));
+        sound(&self.checks)?;
         let known = |name: &String| self.protocols.iter().any(|protocol| protocol.name == *name);
         if let Some(check) = self.checks.iter().find(|check| !known(&check.protocol)) {
             return wrong(format!("{} is for a lock that is not in the report", check.name()));

@@ -1,24 +1,24 @@
 //! The record says what came out, and nothing that is not so gets past its reader.
 
 use super::*;
-use crate::ReplayCommands;
 use crate::checked_schema::CheckedSchema;
 use crate::exit::Exit;
 use crate::gate::{Baseline, Tolerances, changes};
 use crate::merge::merge;
 use crate::tables::comparison as comparison_page;
-use crate::terminal::Terminal;
 use crate::{html, junit, markdown};
+use locklab_comparison::suite::{Comparison, Suite, SuiteProgress};
 use locklab_scenarios::catalogue;
 use locklab_scenarios::judge::{Expectations, Totals, judge};
 use locklab_scenarios::registry::Registry;
+use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::sim::Recording;
-use locklab_scenarios::suite::{Comparison, Suite, SuiteProgress};
+use locklab_sim::Recording;
+use locklab_text::terminal::Terminal;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 fn registry() -> Registry {
-    Registry::shelf().only(&["ttl-naive", "ttl"]).expect("they are there")
+    Registry::builtin().only(&["ttl-naive", "ttl"]).expect("they are there")
 }
 
 fn scenarios() -> Vec<Scenario> {
@@ -108,9 +108,9 @@ fn what_was_stopped_is_marked_and_read_back() {
     ] {
         assert!(page.contains(part), "`{part}` is not in {page}");
     }
-    assert!(markdown::markdown(&report).contains("**PARTIAL: interrupted after 10 of 48"));
-    assert!(html::report(&report).contains("PARTIAL: interrupted after 10 of 48"));
-    assert!(junit::junit(&report).contains("errors=\"1\""));
+    assert!(markdown::markdown(&report, &[]).contains("**Incomplete:** only 10 of 48 runs"));
+    assert!(html::report(&report).contains("Incomplete: only 10 of 48 runs"));
+    assert!(junit::junit(&report, &[]).contains("errors=\"1\""));
     let part =
         Report { shard: Some(ReportShard { number: 1, of: 1, whole: seeds }), ..report.clone() };
     let refused =
@@ -296,4 +296,22 @@ fn a_run_that_was_recorded_is_the_run_that_was_not() {
     let lock = registry().build("ttl", scenario).expect("it is there");
     let told = Totals::of(lock.run(scenario, 3, Recording::Everything));
     assert_eq!(told, Totals::of(lock.run(scenario, 3, Recording::Nothing)));
+}
+
+#[test]
+fn shards_are_matched_by_name_only_if_their_hashes_have_different_versions() {
+    let merged = |hashes: [&str; 3]| {
+        let shard = |(number, hash): (u64, &str)| {
+            let shard = Some(ReportShard { number, of: 3, whole: Seeds::all(1, 3) });
+            let mut report = Report { shard, ..compared(number, 1).1 };
+            report.scenarios[0].hash = ScenarioHash(hash.to_owned());
+            (number.to_string(), report)
+        };
+        merge((1..).zip(hashes).map(shard).collect()).map(|it| it.cells).map_err(String::from)
+    };
+    assert_eq!(merged(["a", "2:b", "a"]), Ok(compared(1, 3).1.cells));
+    let differs = "`3` does not match `2`: its scenario calm differs from the one in `2`";
+    for hashes in [["a", "2:b", "2:c"], ["2:a", "b", "c"]] {
+        assert_eq!(merged(hashes), Err(differs.to_owned()));
+    }
 }

@@ -2,8 +2,8 @@
 //! not mistaken for a safe lock.
 
 use super::{Report, ReportCell, ReportVerdict};
-use crate::terminal::many;
-use locklab_protocols::contract::Guarantee;
+use locklab_contract::contract::Guarantee;
+use locklab_text::terminal::many;
 
 /// Violations that are tolerated because nothing forbids them, or because a baseline has them.
 #[derive(Clone, Debug)]
@@ -19,7 +19,7 @@ impl<'a> ExpectedViolations<'a> {
     }
 
     /// One cell for each violated guarantee of each lock in each scenario, lost updates first.
-    pub fn cells(&self) -> &[&'a ReportCell] {
+    pub(crate) fn cells(&self) -> &[&'a ReportCell] {
         &self.0
     }
 
@@ -50,7 +50,7 @@ fn is_lost_update(cell: &ReportCell) -> bool {
 
 impl Report {
     /// The violations that break no promise and no requirement.
-    pub fn expected_violations(&self) -> ExpectedViolations<'_> {
+    pub(crate) fn expected_violations(&self) -> ExpectedViolations<'_> {
         ExpectedViolations::unless(self, ReportCell::is_complaint)
     }
 }

@@ -2,14 +2,15 @@
 
 use super::times::{MOMENT, RunEnd, Times, last_step, step_before};
 use super::{APART, ClockRates, StagedRun};
+use locklab_contract::id::NodeId;
+use locklab_contract::text::UsageError;
 use locklab_models::{RouteCause, RouteEffect, RouteStep};
-use locklab_protocols::id::NodeId;
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::sim::Schedule;
-use locklab_scenarios::sim::fault::{
+use locklab_sim::Schedule;
+use locklab_sim::fault::{
     ClockRate, Crash, DiskLoss, Fault, FaultDuration, FaultSpec, Pause, StrikeTime, Target,
 };
-use locklab_scenarios::sim::network::{Delay, Network};
+use locklab_sim::network::{Delay, Network};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -25,7 +26,7 @@ pub(super) fn plan(
     play: &StagedRun<'_>,
     times: &Times,
     loss: DiskLoss,
-) -> Result<(Scenario, Schedule), String> {
+) -> Result<(Scenario, Schedule), UsageError> {
     let end = duration(times.at.iter().copied().max().unwrap_or(0)) + AFTERWARDS;
     let mut faults = wrong_clocks(play.rates);
     faults.extend(pauses(play.route, times, end));
@@ -113,7 +114,7 @@ fn pauses(route: &[RouteStep], times: &Times, end: Duration) -> Vec<Fault> {
     spans.into_iter().map(pause).collect()
 }
 
-fn crashes(route: &[RouteStep], times: &Times, loss: DiskLoss) -> Result<Vec<Fault>, String> {
+fn crashes(route: &[RouteStep], times: &Times, loss: DiskLoss) -> Result<Vec<Fault>, UsageError> {
     let mut faults = Vec::new();
     for (place, stop) in route.iter().enumerate() {
         let Some(death) = stop.crash else { continue };
@@ -121,7 +122,8 @@ fn crashes(route: &[RouteStep], times: &Times, loss: DiskLoss) -> Result<Vec<Fau
         if death.torn {
             return Err(format!(
                 "{node} crashes in the middle of a step, where no fault can be injected"
-            ));
+            )
+            .into());
         }
         let back = route[place..]
             .iter()
@@ -153,7 +155,7 @@ type Arrivals = BTreeMap<(NodeId, NodeId, u32), Vec<Duration>>;
 
 /// The time at which each message arrives. Those that say the same from one node to another arrive
 /// in the order in which they were sent: nobody can tell.
-fn messages(route: &[RouteStep], at: &[i64]) -> Result<Arrivals, String> {
+fn messages(route: &[RouteStep], at: &[i64]) -> Result<Arrivals, UsageError> {
     let mut sent: Vec<Sent> = Vec::new();
     let mut counts: BTreeMap<(NodeId, NodeId), u32> = BTreeMap::new();
     for (stop, at) in route.iter().zip(at.iter().copied()) {
@@ -167,7 +169,7 @@ fn messages(route: &[RouteStep], at: &[i64]) -> Result<Arrivals, String> {
             one.arrives.push(duration(at - one.at));
             one.open = *again;
             if one.arrives.len() > 2 {
-                return Err(format!("{message} arrives more than twice"));
+                return Err(format!("{message} arrives more than twice").into());
             }
         }
         for left in &stop.effects {

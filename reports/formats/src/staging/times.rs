@@ -4,10 +4,11 @@
 //! from the start to each step (Bellman-Ford). A positive cycle means that there is no solution.
 
 use super::{APART, ClockRates, LEISURE};
+use locklab_contract::contract::{Span, TimerExpiry};
+use locklab_contract::id::NodeId;
+use locklab_contract::text::UsageError;
+use locklab_contract::time::nanos;
 use locklab_models::{RouteCause, RouteEffect, RouteStep};
-use locklab_protocols::contract::{Span, TimerExpiry};
-use locklab_protocols::id::NodeId;
-use locklab_protocols::time::nanos;
 use std::time::Duration;
 
 /// The meaning of "just before" and "just after" here, in nanoseconds: less than lies between
@@ -260,11 +261,11 @@ fn constraints(route: &[RouteStep], timers: &[Running], kept: Order) -> Vec<Apar
 /// # Errors
 ///
 /// If there is no time for a timer: which timer.
-pub(super) fn solve(route: &[RouteStep], rates: ClockRates) -> Result<Times, String> {
+pub(super) fn solve(route: &[RouteStep], rates: ClockRates) -> Result<Times, UsageError> {
     in_order(route, rates, Order::Told).or_else(|_| in_order(route, rates, Order::Causal))
 }
 
-fn in_order(route: &[RouteStep], rates: ClockRates, kept: Order) -> Result<Times, String> {
+fn in_order(route: &[RouteStep], rates: ClockRates, kept: Order) -> Result<Times, UsageError> {
     let timers = timers(route, rates);
     let constraints = constraints(route, &timers, kept);
     let mut at = vec![0_i64; route.len()];
@@ -287,7 +288,8 @@ fn in_order(route: &[RouteStep], rates: ClockRates, kept: Order) -> Result<Times
                 return Err(format!(
                     "no timing fits all steps: {which} would fire at a different point than in \
                      the counterexample"
-                ));
+                )
+                .into());
             }
             Some(_) => {}
         }

@@ -2,8 +2,8 @@
 
 use super::{CorpusRow, FindingRow, PromiseRow, Summary};
 use crate::merge::Shard;
-use locklab_protocols::contract::Guarantee;
-use locklab_protocols::text::UsageError;
+use locklab_contract::contract::Guarantee;
+use locklab_contract::text::UsageError;
 
 /// A part, and what it is called in messages.
 pub type SummaryPart = (String, Summary);
@@ -139,6 +139,7 @@ fn add(mut whole: Summary, part: Summary) -> Summary {
         add_to(&mut known.while_awaited, row.while_awaited);
     }
     whole.gone.extend(part.gone);
+    whole.recorded_gaps.extend(part.recorded_gaps);
     whole.corpus = match (whole.corpus, part.corpus) {
         (Some(one), Some(other)) => Some(CorpusRow {
             plans: one.plans.saturating_add(other.plans),

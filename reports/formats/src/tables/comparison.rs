@@ -4,15 +4,14 @@ use super::findings::wrong_cells;
 use super::harms::harms;
 use super::outcomes::outcomes;
 use super::{SummaryTable, detail, findings, glance, limits, measures, models};
-use crate::advice::DANGER;
 use crate::outcomes::{OutcomeTable, Searches, elections};
 use crate::report::{Report, ReportMeasures, ReportNotRun, ReportPartial, ReportVerdict};
-use crate::report_exit::has_untested_lock;
-use crate::terminal::{Terminal, TextStyle, many, percent};
-use crate::visible::visible_record;
-use crate::{checks, scenario_title};
+use crate::{checks, gaps, scenario_title};
+use locklab_scenarios::catalogue::DANGER_PREFIX;
 use locklab_scenarios::catalogue::guests::MAX_COMPARED;
 use locklab_scenarios::search::failure_rate_at_most;
+use locklab_text::terminal::{Terminal, TextStyle, many, percent};
+use locklab_text::visible::visible_record;
 use std::collections::BTreeMap;
 
 /// In how many scenarios costs are shown: of few all are of interest.
@@ -21,16 +20,6 @@ const FEW: usize = 4;
 /// The page of a report at a terminal. Costs are shown in all scenarios, if they are few, or else in
 /// the first without faults.
 pub fn comparison(report: &Report, terminal: &Terminal) -> String {
-    searched_comparison(report, None, terminal)
-}
-
-/// Like [`comparison`], with the results of elections.
-#[doc(hidden)]
-pub fn searched_comparison(
-    report: &Report,
-    searches: Option<&Searches>,
-    terminal: &Terminal,
-) -> String {
     let report = &*visible_record(report);
     let heading = |text: &str| format!("{}\n\n", terminal.paint(TextStyle::Bold, text));
     let table = SummaryTable::of(report);
@@ -51,7 +40,7 @@ pub fn searched_comparison(
         let time = if live { "real" } else { "simulated" };
         page += &format!("\n{}", heading(&format!("Costs ({time} time)")));
         page += &measures(&table, terminal, &measured(&table));
-        let gaps = elections::lines(searches.map(visible_record).as_deref());
+        let gaps = elections::lines(report);
         if !gaps.is_empty() {
             page += &heading(elections::TITLE);
             page.extend(gaps.iter().map(|line| terminal.wrap(line, 4) + "\n"));
@@ -89,25 +78,16 @@ pub fn searched_comparison(
 /// The default output of a comparison. For the whole catalogue, it has the table of outcomes, or
 /// with many locks their limits, and the unexpected results.
 pub fn in_short(report: &Report, terminal: &Terminal) -> String {
-    searched_in_short(report, None, terminal)
-}
-
-/// Like [`in_short`], with the searches behind the table.
-#[doc(hidden)]
-pub fn searched_in_short(
-    report: &Report,
-    searches: Option<&Searches>,
-    terminal: &Terminal,
-) -> String {
     let shown = &*visible_record(report);
-    if let Some(table) = OutcomeTable::of(shown, searches.map(visible_record).as_deref()) {
-        return outcomes(&table, terminal) + &conclusion(shown, searches, terminal);
+    if let Some(table) = OutcomeTable::of(shown) {
+        return outcomes(&table, terminal) + &conclusion(shown, terminal);
     }
-    let is_catalogue = report.scenarios.iter().any(|scenario| scenario.name.starts_with(DANGER))
-        && report.scenarios.len() > 2 * FEW
-        && report.partial.is_none();
+    let is_catalogue =
+        report.scenarios.iter().any(|scenario| scenario.name.starts_with(DANGER_PREFIX))
+            && report.scenarios.len() > 2 * FEW
+            && report.partial.is_none();
     if !is_catalogue || report.protocols.len() <= MAX_COMPARED || !report.checks.is_empty() {
-        return searched_comparison(report, searches, terminal);
+        return comparison(report, terminal);
     }
     let table = SummaryTable::of(shown);
     let wrong = wrong_cells(&table, &shown.calls(), terminal);
@@ -122,25 +102,28 @@ pub fn searched_in_short(
 }
 
 /// Returns what follows the table of outcomes: any unexpected results, and one line on all runs.
-fn conclusion(report: &Report, searches: Option<&Searches>, terminal: &Terminal) -> String {
+fn conclusion(report: &Report, terminal: &Terminal) -> String {
     let mut page = wrong_cells(&SummaryTable::of(report), &report.calls(), terminal);
     if !report.checks.is_empty() {
         page += &format!("\n{}", models(report, terminal));
     }
-    let runs = many(report.runs().saturating_add(searches.map_or(0, Searches::runs)), "run");
+    let runs = many(
+        report.runs().saturating_add(report.searches.as_ref().map_or(0, Searches::runs)),
+        "run",
+    );
     let scenarios = many(report.scenarios.len(), "scenario");
     let text = format!(
         "{runs}; {}. `--format details` shows the results of {scenarios}.",
         outcome(report)
     );
-    page + &terminal.wrap(&text, 0) + "\n"
+    page + &gaps::text(&report.gaps(), terminal) + &terminal.wrap(&text, 0) + "\n"
 }
 
 /// Says whether the results match the promises and expectations.
 fn outcome(report: &Report) -> String {
     match (report.sampled().filter(|cell| cell.is_complaint()).count(), report.partial) {
+        (0, None) if !report.gaps().is_empty() => "the result is INCONCLUSIVE".to_owned(),
         (0, None) if report.asks_nothing() => "no guarantee is promised here".to_owned(),
-        (0, None) if has_untested_lock(report) => "INCONCLUSIVE: a lock was not tested".to_owned(),
         (0, None) if report.expected_violations().summary().is_some() => {
             "no unexpected results".to_owned()
         }
@@ -169,7 +152,6 @@ fn measured<'a>(table: &SummaryTable<'a>) -> Vec<&'a str> {
 }
 
 /// How far a comparison came that was stopped.
-#[doc(hidden)]
 pub fn progress(partial: ReportPartial, report: &Report) -> String {
     let ReportPartial { runs, of_runs, of_pairs } = partial;
     let begun = report.measures.len() as u64;
@@ -282,7 +264,7 @@ fn summary(table: &SummaryTable<'_>, terminal: &Terminal) -> String {
         );
         text += &format!("\n{}", terminal.wrap(&bound, 0));
     }
-    text
+    gaps::text(&report.gaps(), terminal) + &text
 }
 
 /// The smallest number of runs of a pair, of those that are complete if any is.

@@ -3,15 +3,15 @@
 use super::summary_table::{SummaryTable, is_idle};
 use crate::report::{ReportCell, ReportVerdict};
 use crate::sheet::{cell, sheet, text};
-use crate::terminal::{Terminal, TextStyle};
-use locklab_protocols::contract::Guarantee;
+use locklab_contract::contract::Guarantee;
+use locklab_text::terminal::{Terminal, TextStyle};
 
 /// The width that a column needs beside its text.
 const GAP: usize = 3;
 
 /// One column for each protocol, in as many tables below each other as it takes; in each of them
 /// one row for each scenario in which one of its protocols broke.
-pub fn detail(summary: &SummaryTable<'_>, terminal: &Terminal) -> String {
+pub(crate) fn detail(summary: &SummaryTable<'_>, terminal: &Terminal) -> String {
     let is_eventful = |scenario: &&str| {
         let mut protocols = summary.protocols.iter();
         protocols.any(|one| summary.of_pair(one, scenario).iter().any(|cell| is_worth_a_row(cell)))
@@ -20,12 +20,12 @@ pub fn detail(summary: &SummaryTable<'_>, terminal: &Terminal) -> String {
         summary.scenarios.iter().copied().partition(|scenario| is_eventful(scenario));
     let mut page = String::new();
     if !eventful.is_empty() {
-        let widths = summary.protocols.iter().map(|one| column(summary, (&eventful, true), one));
+        let widths = summary.protocols.iter().map(|one| column(summary, &eventful, true, one));
         let in_words = names(&eventful) + widths.sum::<usize>() <= terminal.width;
         page += &legend(summary, terminal, in_words);
-        for protocols in blocks(summary, (&eventful, in_words), terminal.width) {
+        for protocols in blocks(summary, &eventful, in_words, terminal.width) {
             page.push('\n');
-            page += &block(summary, terminal, (&eventful, in_words), protocols);
+            page += &block(summary, terminal, &eventful, in_words, protocols);
         }
         page.push('\n');
     }
@@ -87,11 +87,7 @@ fn names(scenarios: &[&str]) -> usize {
 }
 
 /// The width of the column of a protocol.
-fn column(
-    summary: &SummaryTable<'_>,
-    (scenarios, in_words): (&[&str], bool),
-    protocol: &str,
-) -> usize {
+fn column(summary: &SummaryTable<'_>, scenarios: &[&str], in_words: bool, protocol: &str) -> usize {
     let said = scenarios.iter().map(|name| summary.of_pair(protocol, name));
     let said = said.map(|cells| breaks(cells, in_words).1.len());
     said.max().unwrap_or(0).max(protocol.len()) + GAP
@@ -100,14 +96,15 @@ fn column(
 /// Protocols dealt into tables that fit.
 fn blocks<'a, 'b>(
     summary: &'a SummaryTable<'b>,
-    (scenarios, in_words): (&[&str], bool),
+    scenarios: &[&str],
+    in_words: bool,
     width: usize,
 ) -> Vec<&'a [&'b str]> {
     let names = names(scenarios);
     let mut blocks = Vec::new();
     let (mut start, mut used) = (0, names);
     for (position, protocol) in summary.protocols.iter().enumerate() {
-        let wide = column(summary, (scenarios, in_words), protocol);
+        let wide = column(summary, scenarios, in_words, protocol);
         if used + wide > width && position > start {
             blocks.push(&summary.protocols[start..position]);
             (start, used) = (position, names);
@@ -121,7 +118,8 @@ fn blocks<'a, 'b>(
 fn block(
     summary: &SummaryTable<'_>,
     terminal: &Terminal,
-    (scenarios, in_words): (&[&str], bool),
+    scenarios: &[&str],
+    in_words: bool,
     protocols: &[&str],
 ) -> String {
     let heads = protocols.iter().map(|protocol| (*protocol).to_owned());

@@ -2,11 +2,16 @@
 
 use super::summary_table::{SummaryTable, complaint, reason};
 use crate::report::{CellAssessment, ReportCell, ReportVerdict, Seeds};
-use crate::terminal::{Terminal, TextStyle, many};
-use crate::{ReplayCommands, scenario_title};
+use crate::scenario_title;
+use locklab_scenarios::replay_commands::ReplayCommands;
+use locklab_text::terminal::{Terminal, TextStyle, many};
 
 /// Lists the violations that are not promised against, and then the unexpected results.
-pub fn findings(summary: &SummaryTable<'_>, calls: &ReplayCommands, terminal: &Terminal) -> String {
+pub(crate) fn findings(
+    summary: &SummaryTable<'_>,
+    calls: &ReplayCommands,
+    terminal: &Terminal,
+) -> String {
     let mut page = String::new();
     let known = found(summary, |cell| {
         cell.verdict == ReportVerdict::Broken && cell.standing == CellAssessment::AsExpected

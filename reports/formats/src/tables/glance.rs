@@ -3,12 +3,12 @@
 use super::summary_table::SummaryTable;
 use crate::report::{ReportCell, ReportVerdict};
 use crate::sheet::{cell, sheet, text};
-use crate::terminal::{Terminal, TextStyle};
-use locklab_protocols::contract::Guarantee;
+use locklab_contract::contract::Guarantee;
+use locklab_text::terminal::{Terminal, TextStyle};
 
 /// One row for each protocol, one column for each guarantee, the worst over all scenarios; in as many tables below
 /// each other as whole words need.
-pub fn glance(summary: &SummaryTable<'_>, terminal: &Terminal) -> String {
+pub(crate) fn glance(summary: &SummaryTable<'_>, terminal: &Terminal) -> String {
     let guarantees = summary.tested();
     let names = summary.protocols.iter().map(|name| name.len()).max().unwrap_or(0);
     let room = (terminal.width.saturating_sub(names + 2) / COLUMN).max(1);

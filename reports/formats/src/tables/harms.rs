@@ -1,7 +1,7 @@
 //! The impact of violations on the application.
 
 use crate::report::{Report, ReportHarm, ReportMeasures, ReportScenario};
-use crate::terminal::{many, percent};
+use locklab_text::terminal::{many, percent};
 use std::fmt::Write;
 
 /// A line for each lock in each scenario: in how many runs the work went wrong, if its purpose is known; how many

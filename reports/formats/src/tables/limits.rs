@@ -1,14 +1,15 @@
 //! Limits on a terminal: the summary of a comparison, and the answer of `choose`.
 
-use crate::advice::answer::{Answer, assumptions, capitalized};
+use crate::advice::summary::{algorithm_rows, takeaways};
 use crate::advice::wording::{
-    ASSUMPTIONS, EVIDENCE_GROUPS, HEADINGS, LEGEND, cells, conditions, evidence_group, list,
+    ASSUMPTIONS, EVIDENCE_GROUPS, HEADINGS, LEGEND, cells, conditions, evidence_group,
 };
-use crate::advice::{Candidate, Choice, LimitTable, LockLimits};
 use crate::sheet::{cell, sheet, text};
-use crate::terminal::{Terminal, TextStyle};
-use crate::visible::visible_record;
+use locklab_limits::advice::{Answer, Candidate, Choice, LimitTable, LockLimits, assumptions};
+use locklab_limits::wording::{capitalized, list};
 use locklab_scenarios::program;
+use locklab_text::terminal::{Terminal, TextStyle};
+use locklab_text::visible::visible_record;
 use std::fmt::Write;
 
 /// The number of recommendations that are explained in full.
@@ -21,7 +22,7 @@ const MAX_REJECTIONS: usize = 8;
 pub fn limits(table: &LimitTable, terminal: &Terminal) -> String {
     let table = &*visible_record(table);
     let mut page = String::new();
-    for takeaway in table.takeaways() {
+    for takeaway in takeaways(table) {
         page += &paragraph(&takeaway.headline, TextStyle::Bold, terminal);
         if !takeaway.detail.is_empty() {
             page += &paragraph(&takeaway.detail, TextStyle::Plain, terminal);
@@ -40,7 +41,7 @@ pub fn limits(table: &LimitTable, terminal: &Terminal) -> String {
             &format!("\n{}\n\n", terminal.paint(TextStyle::Bold, "Algorithms at equal timeouts"));
         let families = table.algorithms.iter().map(|algorithm| algorithm.family.clone());
         let mut rows = sheet(terminal, [String::new()].into_iter().chain(families));
-        for (heading, values) in table.algorithm_rows() {
+        for (heading, values) in algorithm_rows(table) {
             let values = values.into_iter().map(|(style, value)| cell(style, value));
             rows.add_row([cell(TextStyle::Plain, heading)].into_iter().chain(values));
         }
@@ -50,7 +51,6 @@ pub fn limits(table: &LimitTable, terminal: &Terminal) -> String {
 }
 
 /// Formats the recommendation with its condition, its reason, the runner-up and one command.
-#[doc(hidden)]
 pub fn short_choice(choice: &Choice, terminal: &Terminal) -> String {
     let Answer { headline, points, command } = &choice.answer;
     let style = if choice.recommended.is_empty() { TextStyle::Bad } else { TextStyle::Bold };
@@ -63,12 +63,11 @@ pub fn short_choice(choice: &Choice, terminal: &Terminal) -> String {
 }
 
 /// Returns one product's limits as list items. With `replays`, they include each replay command.
-#[doc(hidden)]
 pub fn limit_items(limits: &LockLimits, replays: bool) -> Vec<String> {
     let label = limits.validation.iter().map(|label| format!("Evidence: {label}."));
     let [timeout, pause, takeover, restart, failover, partition, _] = cells(limits).map(|it| it.1);
     let timeout = timeout.replace('*', " (assumed)").replace('\u{2020}', ", not renewed");
-    let job = crate::advice::wording::duration(limits.job_ms);
+    let job = locklab_limits::wording::duration(limits.job_ms);
     let mut items: Vec<String> = label.collect();
     items.push(format!(
         "Timeout: {timeout}. Jobs: up to {job}. Takeover from a dead machine: {takeover}."

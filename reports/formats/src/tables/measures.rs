@@ -5,9 +5,9 @@ use crate::outcomes::elections::is_election;
 use crate::report::{Report, ReportMeasures};
 use crate::scenario_title;
 use crate::sheet::{cell, sheet, text};
-use crate::terminal::{Terminal, TextStyle};
 use comfy_table::CellAlignment;
 use locklab_scenarios::story::span;
+use locklab_text::terminal::{Terminal, TextStyle};
 use std::time::Duration;
 
 const LEGEND: &str = "A client's wait for the lock succeeds if it ends in a grant within the \
@@ -17,7 +17,11 @@ const LEGEND: &str = "A client's wait for the lock succeeds if it ends in a gran
     token. Recovery is the time to the first grant after all faults are healed.";
 
 /// One row for each protocol in each of these scenarios.
-pub fn measures(summary: &SummaryTable<'_>, terminal: &Terminal, scenarios: &[&str]) -> String {
+pub(crate) fn measures(
+    summary: &SummaryTable<'_>,
+    terminal: &Terminal,
+    scenarios: &[&str],
+) -> String {
     let heads = [
         "",
         "grants",

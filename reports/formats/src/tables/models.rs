@@ -2,7 +2,7 @@
 
 use crate::checks::page;
 use crate::report::Report;
-use crate::terminal::{Terminal, TextStyle};
+use locklab_text::terminal::{Terminal, TextStyle};
 
 /// One paragraph for each configuration, by protocol, with the command that does it again; nothing
 /// where no check joined the report.

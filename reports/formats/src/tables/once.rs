@@ -5,21 +5,23 @@ use super::harms::harms;
 use super::summary_table::{complaint, reason};
 use crate::report::{CellAssessment, Report, ReportCell, ReportVerdict, RunReason};
 use crate::sheet::{cell, sheet, text};
-use crate::terminal::{Terminal, TextStyle, many, percent};
-use locklab_protocols::contract::Guarantee;
-use locklab_protocols::spec::{Goal, Verdict};
-use locklab_protocols::time::Time;
-use locklab_scenarios::sim::RunOutcome;
-use locklab_scenarios::sim::load::ServerLoad;
-use locklab_scenarios::sim::outcome::Bites;
+use locklab_contract::contract::Guarantee;
+use locklab_contract::goal::Goal;
+use locklab_contract::time::Time;
+use locklab_core::spec::Verdict;
 use locklab_scenarios::story::{fault_effect, span};
+use locklab_sim::RunOutcome;
+use locklab_sim::load::ServerLoad;
+use locklab_sim::outcome::Hits;
+use locklab_text::terminal::{Terminal, TextStyle, many, percent};
 
 /// Formats the verdicts, goals and fault effects of one run. The reason for a violation is omitted
 /// if the story already shows it.
 pub fn once(
     outcome: &RunOutcome,
     report: &Report,
-    (terminal, story_told): (&Terminal, bool),
+    terminal: &Terminal,
+    story_told: bool,
 ) -> String {
     let mut table = sheet(terminal, ["guarantee", "verdict", "expected", ""].map(str::to_owned));
     for one in report.sampled() {
@@ -35,15 +37,15 @@ pub fn once(
     page.push('\n');
     page += &goals(report, terminal);
     // A live run does not record holders and waiters at the time of a fault.
-    let knows = !outcome.coverage.struck.is_empty();
-    for (position, bites) in outcome.bites.iter().enumerate() {
-        let said = match bites.struck {
+    let knows = !outcome.coverage.injected.is_empty();
+    for (position, hits) in outcome.hits.iter().enumerate() {
+        let result = match hits.injected {
             None => "never injected".to_owned(),
-            Some(at) if bites.count == 0 => format!("injected at {at}; it had no effect"),
-            Some(at) => format!("injected at {at}{}", effect(bites, knows)),
+            Some(at) if hits.count == 0 => format!("injected at {at}; it had no effect"),
+            Some(at) => format!("injected at {at}{}", effect(hits, knows)),
         };
-        let cut_short = bites.cut_short.map_or_else(String::new, |cut| format!("; it was {cut}"));
-        let line = format!("fault {} ({}): {said}{cut_short}", position + 1, bites.kind);
+        let cut_short = hits.cut_short.map_or_else(String::new, |cut| format!("; it was {cut}"));
+        let line = format!("fault {} ({}): {result}{cut_short}", position + 1, hits.kind);
         page += &format!("{}\n", terminal.wrap(&line, 4));
     }
     for (position, load) in outcome.measures.servers.iter().enumerate() {
@@ -89,12 +91,12 @@ fn goals(report: &Report, terminal: &Terminal) -> String {
 
 /// Describes the effect of a fault, unless its name says it all. A fault tests little if no client
 /// held or waited for a lock at the time.
-fn effect(bites: &Bites, knows_holders: bool) -> String {
-    let mut text = match bites.kind {
+fn effect(hits: &Hits, knows_holders: bool) -> String {
+    let mut text = match hits.kind {
         "crash" | "end-session" | "delete-lock" => String::new(),
-        _ => format!("; it {}", fault_effect(bites)),
+        _ => format!("; it {}", fault_effect(hits)),
     };
-    if knows_holders && bites.while_held == 0 && bites.while_awaited == 0 {
+    if knows_holders && hits.while_held == 0 && hits.while_awaited == 0 {
         text += "; it took effect only when no client held or waited for a lock";
     }
     text
@@ -164,7 +166,7 @@ fn not_counted(cell: &ReportCell) -> Vec<String> {
         (cell.unknown_runs, &cell.first_unknown, "inconclusive"),
     ];
     let of_runs = of_runs.into_iter().filter_map(|(count, first, what)| {
-        let RunReason { seed, reason } = first.as_ref()?;
+        let RunReason { seed, reason, .. } = first.as_ref()?;
         Some(format!("{what} in {count} of {runs}, first with seed {seed}: {reason}"))
     });
     let missed = cell.verdict == ReportVerdict::NotExercised && cell.held_runs > 0;
@@ -209,7 +211,7 @@ fn row(one: &ReportCell, last: String) -> Vec<comfy_table::Cell> {
     ]
 }
 
-/// Formats the unexpected results, one per line.
+/// Formats the unexpected results and the gaps, one per line.
 pub fn complaints(report: &Report, terminal: &Terminal) -> String {
     let (mut page, mut previous) = (String::new(), String::new());
     for cell in report.sampled().filter(|cell| cell.is_complaint()) {
@@ -224,5 +226,5 @@ pub fn complaints(report: &Report, terminal: &Terminal) -> String {
         }
         previous = line;
     }
-    page
+    page + &crate::gaps::text(&report.gaps(), terminal)
 }

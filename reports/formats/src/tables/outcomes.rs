@@ -1,7 +1,7 @@
 //! The table of outcomes on a terminal.
 
 use crate::outcomes::{Answer, OutcomeTable, Sweep, TITLE, Word};
-use crate::terminal::{Terminal, TextStyle};
+use locklab_text::terminal::{Terminal, TextStyle};
 
 const GAP: usize = 2;
 

@@ -1,7 +1,7 @@
 //! The cells of a report, by protocol, scenario and guarantee.
 
 use crate::report::{Report, ReportCell, ReportVerdict};
-use locklab_protocols::contract::Guarantee;
+use locklab_contract::contract::Guarantee;
 use std::collections::BTreeMap;
 
 /// The cells of the runs of a report, by protocol, scenario and guarantee.
@@ -18,7 +18,7 @@ pub struct SummaryTable<'a> {
 
 impl<'a> SummaryTable<'a> {
     /// The table of a report.
-    pub fn of(report: &'a Report) -> Self {
+    pub(crate) fn of(report: &'a Report) -> Self {
         let (mut protocols, mut scenarios) = (Vec::new(), Vec::new());
         for row in &report.measures {
             if !protocols.contains(&row.protocol.as_str()) {

@@ -108,18 +108,15 @@ fn the_files_of_the_gate_carry_its_verdict() {
 
     project.write(BILLING);
     project.run(0, &format!("{COMPARE} --json r.json"));
-    for input in ["--report", "--json"] {
-        let text = project.run(1, &format!("gate --baseline b.json {input} r.json {FILES}"));
-        assert_eq!(project.headline(), "## \u{274c} Locklab: the gate is RED");
-        assert!(
-            project.failures() > 1
-                && text.contains(&format!(" {} regressions", project.failures())),
-            "{text}"
-        );
-        for file in ["j.xml", "c.md"].map(|file| project.read(file)) {
-            assert!(file.contains("no-lost-update: held 2/2 -&gt; broken 2/2"), "{file}");
-            assert!(file.contains("run billing.toml --protocol ttl --seed 1"), "{file}");
-        }
+    let text = project.run(1, &format!("gate --baseline b.json --report r.json {FILES}"));
+    assert_eq!(project.headline(), "## \u{274c} Locklab: the gate is RED");
+    assert!(
+        project.failures() > 1 && text.contains(&format!(" {} regressions", project.failures())),
+        "{text}"
+    );
+    for file in ["j.xml", "c.md"].map(|file| project.read(file)) {
+        assert!(file.contains("no-lost-update: held 2/2 -&gt; broken 2/2"), "{file}");
+        assert!(file.contains("run billing.toml --protocol ttl --seed 1"), "{file}");
     }
 }
 

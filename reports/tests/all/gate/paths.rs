@@ -1,7 +1,7 @@
 //! Scenario paths in a baseline are relative to the baseline.
 
 use crate::program::{locklab_in, stderr};
-use locklab::gate::Baseline;
+use locklab_formats::gate::Baseline;
 use std::fs;
 use std::path::Path;
 use tempfile::TempDir;

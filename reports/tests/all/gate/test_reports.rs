@@ -83,7 +83,7 @@ fn a_test_that_shows_less_than_its_baseline_does_not_pass() {
         (json!({ "shard_count": 2 }), 2, "1 of 2 shards"),
         (json!({ "adapter_checks": fatal }), 2, "the library was not tested"),
         (json!({ "lock": "other@redis" }), 2, "the baseline is of `mine@redis`"),
-        (json!({ "schema": "locklab/test/9" }), 2, "this version reads `locklab/test/1`"),
+        (json!({ "schema": "locklab/test/9" }), 2, "this version reads `locklab/test/2`"),
         (json!({ "schema": "locklab/report/2" }), 2, "it is a comparison report"),
     ] {
         expect(&changed(&keys), GATE, code, part);

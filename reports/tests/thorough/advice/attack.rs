@@ -5,14 +5,16 @@
 //! `LOCKLAB_ADVICE_CASES=2000` runs more cases, and `LOCKLAB_ADVICE_CASES=7..8` only case 7.
 
 use super::random::Random;
-use locklab::advice::{Candidate, Choice, FaultOutcome, Requirements, Safety, WorkloadKind};
-use locklab::advice::{Counterexample, LockLimits, TokenKind, compared_locks};
-use locklab::contract::Guarantee;
-use locklab::scenarios::limits::Trial;
-use locklab::scenarios::program;
-use locklab::scenarios::registry::RegisteredLock;
-use locklab::scenarios::scenario::{OwnNumbers, Scenario};
-use locklab::sim::Recording;
+use locklab_contract::contract::Guarantee;
+use locklab_limits::advice::{
+    Candidate, Choice, Counterexample, FaultOutcome, LockLimits, Requirements, Safety, TokenKind,
+    WorkloadKind, compared_locks,
+};
+use locklab_limits::limits::Trial;
+use locklab_scenarios::program;
+use locklab_scenarios::registry::RegisteredLock;
+use locklab_scenarios::scenario::{Overrides, Scenario};
+use locklab_sim::Recording;
 use rayon::prelude::*;
 use std::time::Duration;
 
@@ -149,7 +151,7 @@ fn draw_case(random: &mut Random) -> (Requirements, &'static RegisteredLock) {
     let millis = Duration::from_millis;
     let kinds =
         [WorkloadKind::Short, WorkloadKind::Long, WorkloadKind::Scheduled, WorkloadKind::Leader];
-    let system = OwnNumbers {
+    let system = Overrides {
         hold: Some(millis(random.log_uniform(10, 3_600_000))),
         lease: random.one_in(2).then(|| millis(random.log_uniform(2_000, 120_000))),
         // Above about 150 ms, clients time out and retry without any fault.
@@ -158,7 +160,7 @@ fn draw_case(random: &mut Random) -> (Requirements, &'static RegisteredLock) {
             1 | 2 => Some(millis(100 + random.below(400))),
             _ => None,
         },
-        ..OwnNumbers::default()
+        ..Overrides::default()
     };
     let needs = Requirements {
         correctness: !random.one_in(4),
@@ -278,22 +280,10 @@ fn pause_limits_leave_room_for_whole_second_timestamps() {
     }
 }
 
-/// The ranking by fixed timings passes a 45 s pause under a 60 s lease, because its short jobs end
-/// before the lease has aged.
+/// Short jobs end before their lease has aged, so fixed timings pass a 45 s pause under a 60 s lease.
 #[test]
-#[allow(deprecated)]
-fn random_search_refutes_advice_from_fixed_timings() {
-    use locklab::advice::{Advice, Needs, dangers, rank};
+fn random_search_refutes_a_pause_that_fixed_timings_pass() {
     let lock = "redisson-on-aof";
-    let needs = Needs { nothing_lost: true, fence: false, pause: Duration::from_secs(45) };
-    let lease = OwnNumbers { lease: Some(Duration::from_secs(60)), ..OwnNumbers::default() };
-    let dangers = &dangers(needs)[..2];
-    let scenarios: Vec<_> =
-        dangers.iter().map(|one| lease.put_into_worst_case(one.scenario.clone())).collect();
-    let locks = program::locks().only(&[lock]).expect("a known lock");
-    let runs = locklab::scenarios::suite::compare(&locks, &scenarios, 1..4, &|_| {}, &false.into());
-    assert_eq!(Advice::of(&rank(&runs, dangers, needs), dangers, needs).locks[0].name, lock);
-
     let target = Target::unfenced(lock, Some(60_000), 120_000);
     assert!(target.attack(Fault::Pause(45_000), RUNS, &mut Random::new(1)).is_some());
 }

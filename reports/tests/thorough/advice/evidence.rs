@@ -2,10 +2,10 @@
 
 use super::{assert_prints, choice, output, recommended};
 use crate::program::{locklab, stdout};
-use locklab::advice::compared_locks;
-use locklab::scenarios::limits::{Trial, known, measured};
-use locklab::scenarios::scenario::Scenario;
-use locklab::scenarios::validation::Pair;
+use locklab_limits::advice::compared_locks;
+use locklab_limits::limits::{Trial, known, measured};
+use locklab_limits::validation::Pair;
+use locklab_scenarios::scenario::Scenario;
 use serde_json::Value;
 use std::collections::BTreeSet;
 

@@ -1,8 +1,8 @@
 //! Compares the limit search with the closed forms and with the timed model.
 
-use locklab::models::timed;
-use locklab::scenarios::limits::{Conditions, Hazard, Limit, LimitSearch};
-use locklab::scenarios::program;
+use locklab_limits::limits::{Conditions, Hazard, Limit, LimitSearch};
+use locklab_models::timed;
+use locklab_scenarios::program;
 use std::time::Duration;
 
 fn pause_limit(lock: &str, conditions: &Conditions) -> (f64, f64) {

@@ -1,8 +1,7 @@
 //! An imported project agrees with `docker-compose config`, and its workers live as in their containers.
 
-use super::Project;
 use super::projects::{app, project};
-use super::{is_installed, skip};
+use super::{Project, is_installed, skip};
 use serde_json::{Value, json};
 use std::process::Command;
 

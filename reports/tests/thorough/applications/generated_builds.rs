@@ -1,9 +1,8 @@
 //! A generated `build` has only package managers and compilers, and changes nothing outside `.locklab`.
 
-use super::Project;
 use super::compose::run_workers;
 use super::projects::{app, project};
-use super::skip;
+use super::{Project, skip};
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;

@@ -353,7 +353,7 @@ fn a_missing_server_is_found_where_its_advice_installs_it() {
                   version = ['the-store']\nstart = ['the-store']\nready = {}";
     project.write("shop/store.toml", server);
     let prefix = project.0.path().join("locklab/servers/mongodb");
-    let advice = format!("create --yes --prefix '{}' --override-channels", prefix.display());
+    let advice = format!("create --yes --prefix {} --override-channels", prefix.display());
     project.test("", 2, &[&advice, "--channel conda-forge mongodb"]);
     fs::create_dir_all(prefix.join("bin")).unwrap();
     std::os::unix::fs::symlink("/bin/true", prefix.join("bin/the-store")).unwrap();

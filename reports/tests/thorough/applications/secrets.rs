@@ -100,7 +100,7 @@ fn a_server_takes_any_password_from_any_file() {
 }
 
 #[test]
-fn only_an_application_with_variables_reads_its_files_as_compose_does() {
+fn only_with_variables_does_a_file_see_the_variables_of_others() {
     let test = |keys: &str, flags, phrase| {
         let keys = format!("setup = 'echo \"<$A $B $C $HOST>\"; false'\n{keys}\n");
         let project = Project::new(&[("\n", &keys)]);
@@ -111,7 +111,7 @@ fn only_an_application_with_variables_reads_its_files_as_compose_does() {
         project.test(flags, 2, &[phrase]);
     };
     let files = "env_file = ['a.env', 'b.env']";
-    test(&format!("{files}\nenv = {{ C = '$HOST', file = 'x' }}"), "", "< 2 $HOST >");
+    test(&format!("{files}\nenv = {{ C = '$HOST', file = 'x' }}"), "", "<# 2 $HOST >");
     let keys = format!("{files}\nvariables = '.env'\nenv.C = {{ expand = '$$${{X:-$HOST}}' }}");
     test(&keys, "", "<#db #db2 $db >");
     test(&keys, "--env HOST=h", "<#h #h2 $h h>");

@@ -98,13 +98,13 @@ impl Project {
 /// CI installs every program that a test needs.
 pub(super) fn skip(why: &str) {
     assert!(std::env::var_os("CI").is_none(), "CI must run this test, but {why}");
-    // The test harness would hide the output of `eprintln!`.
     let test = std::thread::current();
+    #[expect(clippy::explicit_write, reason = "the test harness would hide `eprintln!`")]
     writeln!(std::io::stderr(), "SKIPPED {}, because {why}", test.name().unwrap()).unwrap();
 }
 
 pub(super) fn is_installed(server: &str) -> bool {
-    let why_not = locklab::scenarios::real::recipe(server).unwrap().why_not();
+    let why_not = locklab_real::recipe(server).unwrap().why_not();
     why_not.iter().for_each(|why| skip(&format!("{server} is {why}")));
     why_not.is_none()
 }

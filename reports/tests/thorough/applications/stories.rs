@@ -1,8 +1,7 @@
 //! What a finding tells its reader, and the files in which it is saved.
 
-use super::is_installed;
-use super::{CHECK, Project, WORK};
-use locklab::scenarios::test_report::TestReport;
+use super::{CHECK, Project, WORK, is_installed};
+use locklab_test_report::TestReport;
 
 /// Prints a banner, and polls before and after it charges three orders. A restart repeats them.
 const ORDERS: &str = r#"echo "Welcome to the shop"

@@ -2,7 +2,7 @@
 
 use super::*;
 use locklab::Registry;
-use locklab::scenarios::scenario::Scenario;
+use locklab_scenarios::scenario::Scenario;
 
 #[test]
 fn a_longer_lease_survives_the_same_pause_and_takes_over_later() {
@@ -19,7 +19,7 @@ fn a_longer_lease_survives_the_same_pause_and_takes_over_later() {
 
 #[test]
 fn the_settings_in_a_name_override_those_of_a_scenario() {
-    let locks = Registry::shelf();
+    let locks = Registry::builtin();
     let scenario = Scenario::default().set_of("raft", "servers", 7).set("participants", 6);
     let servers = |name| locks.build(name, &scenario).unwrap().servers();
     assert_eq!(["raft", "Raft:servers=3", "two-phase:servers=3"].map(servers), [7, 3, 3]);
@@ -43,7 +43,7 @@ fn a_longer_election_timeout_is_a_longer_stall_with_less_traffic() {
 fn a_name_with_settings_works_in_replays_baselines_and_searches() {
     let project = Project::new();
     project.page("compare ttl ttl:persist=never --scenario server-crash --json r.json");
-    let report = SearchedReport::from_json(&project.read("r.json")).unwrap().report;
+    let report = Report::from_json(&project.read("r.json")).unwrap();
     let broken = report.cells.iter().find(|it| it.guarantee == "token-order" && it.broken_runs > 0);
     assert_eq!(broken.unwrap().protocol, "ttl:persist=never");
     assert!(
@@ -63,13 +63,13 @@ fn a_name_with_settings_works_in_replays_baselines_and_searches() {
 
 #[test]
 fn a_failure_of_a_lock_with_settings_shrinks() {
-    use locklab::scenarios::shrink::{ChanceSource, shrink};
-    let locks = locklab::Registry::shelf();
+    use locklab_scenarios::shrink::{RngSource, shrink};
+    let locks = locklab::Registry::builtin();
     let lock = locks.entry("ttl:persist=never").unwrap();
-    let scenario = locklab::catalogue::find("server-crash").unwrap();
-    let guarantee = locklab::contract::Guarantee::TokenOrder;
+    let scenario = locklab_scenarios::catalogue::find("server-crash").unwrap();
+    let guarantee = locklab_contract::contract::Guarantee::TokenOrder;
     let go_on = &mut |_| std::ops::ControlFlow::Continue(());
-    let small = shrink(lock, &scenario, &ChanceSource::Seed(1), guarantee, 200, go_on).unwrap();
+    let small = shrink(lock, &scenario, &RngSource::Seed(1), guarantee, 200, go_on).unwrap();
     assert!(small.after.steps < small.before.steps / 2, "{:?}", small.after);
 }
 
@@ -92,7 +92,7 @@ fn each_value_of_an_option_has_its_own_runs_and_replay_commands() {
     let project = Project::new();
     let page = project.page("compare ttl --vary rtt=2ms,200ms --seeds 1 --json r.json");
     assert!(page.contains("uncontended latency 3.0 ms 201 ms"), "{page}");
-    let searches = SearchedReport::from_json(&project.read("r.json")).unwrap().searches.unwrap();
+    let searches = Report::from_json(&project.read("r.json")).unwrap().searches.unwrap();
     let mut runs = searches.witnesses.iter().map(|witness| &witness.run);
     let run = runs.find(|it| it.protocol == "ttl --rtt 200ms" && !it.breaks.is_empty()).unwrap();
     let story = project.page(run.replay.split_once(" -- ").unwrap().1);

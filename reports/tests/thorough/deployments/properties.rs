@@ -1,8 +1,8 @@
 //! Laws that hold in any deployment. `LOCKLAB_DEPLOYMENTS` sets the number that each lock draws.
 
 use super::*;
-use locklab::scenarios::questions::JobOutcome;
-use locklab::sim::chance::Chance;
+use locklab_scenarios::questions::JobOutcome;
+use locklab_sim::rng::SimRng;
 
 /// A deployment. All times are in milliseconds.
 #[derive(Clone, Copy, Debug)]
@@ -15,7 +15,7 @@ struct Numbers {
 
 impl Numbers {
     fn draw(seed: u64) -> Self {
-        let mut rng = Chance::new(seed, &"deployment");
+        let mut rng = SimRng::new(seed, &"deployment");
         let mut between = |least: f64, most: f64| least * (most / least).powf(rng.unit());
         let lease = between(200.0, 7_200_000.0).round();
         let round_trip = (between(0.2, 300.0) * 10.0).round() / 10.0;
@@ -34,7 +34,7 @@ impl Numbers {
     }
 }
 
-fn check_laws(lock: &str, count: u64, check: fn(Numbers, &SearchedReport)) {
+fn check_laws(lock: &str, count: u64, check: fn(Numbers, &Report)) {
     let count = std::env::var("LOCKLAB_DEPLOYMENTS").map_or(count, |it| it.parse().unwrap());
     let project = Project::new();
     for numbers in (1..=count).map(Numbers::draw) {
@@ -63,7 +63,7 @@ fn check_laws(lock: &str, count: u64, check: fn(Numbers, &SearchedReport)) {
 
 /// The server syncs a grant in 1 ms. Its client uses 80% of the lease from its request on, reads,
 /// works and writes. A waiter polls at least twice per second.
-fn check_formulas(numbers: Numbers, results: &SearchedReport) {
+fn check_formulas(numbers: Numbers, results: &Report) {
     let Numbers { lease, round_trip, job, .. } = numbers;
     let column = column(results, "ttl");
     let outcome = column.job.as_ref().unwrap().outcome;

@@ -43,7 +43,7 @@ fn a_candidate_that_loses_every_election_is_not_an_outage() {
     let lock = "client-go:lease=137s,renew_deadline=107s,retry_period=26s";
     let page = project.page(&format!("compare {lock} --pause 60s --json r.json"));
     assert!(page.contains("to pass on a released lock"), "{page}");
-    let results = SearchedReport::from_json(&project.read("r.json")).unwrap();
+    let results = Report::from_json(&project.read("r.json")).unwrap();
     let stops = [HolderPauses, HolderPartitioned, ServerLost]
         .map(|row| stall(&results, lock, row).is_none());
     assert_eq!(stops, [false, false, true]);

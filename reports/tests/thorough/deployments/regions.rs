@@ -25,7 +25,7 @@ fn a_fault_on_a_region_hits_every_node_in_it() {
         );
     let regions = "--servers-in a,b,c --clients-in a,b --rtt 10ms --seeds 1";
     let text = |run: &str| {
-        project.compare(&format!("{run} {regions}")).report.scenarios[0].faults[0].text.clone()
+        project.compare(&format!("{run} {regions}")).scenarios[0].faults[0].text.clone()
     };
     for (run, nodes) in [
         ("raft:servers=3 --scenario crash.toml", "{s2, c2}"),

@@ -1,7 +1,7 @@
 //! Changes to valid inputs: of the values in them, so that they stay well-formed and many are still
 //! accepted, and of their bytes.
 
-use locklab_protocols::text::parse_duration;
+use locklab_contract::text::parse_duration;
 use locklab_scenarios::scenario::numbers;
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -142,7 +142,7 @@ impl Samples {
         let parsed = |text: &String| serde_json::from_str(text).expect("it was written as JSON");
         let values = seen.iter().map(|(key, all)| (key.clone(), all.iter().map(parsed).collect()));
         let bounds = numbers().flat_map(|number| {
-            [number.least.saturating_sub(1), number.least, number.most, number.most + 1]
+            [number.min.saturating_sub(1), number.min, number.max, number.max + 1]
         });
         let machine = [2, 19, 20, 21, u64::from(u32::MAX), 1 << 32, 1 << 62, 1 << 63, u64::MAX];
         let ends = bounds.chain(machine).collect();

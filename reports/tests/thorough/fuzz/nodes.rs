@@ -1,12 +1,12 @@
 //! The messages of live nodes, and the contents of their disks, in their first steps.
 
-use locklab_protocols::contract::{Effect, Erased, Input, Reading};
-use locklab_protocols::id::NodeId;
-use locklab_protocols::system::{Buffers, PacketOf, System, SystemConfig, SystemInput};
-use locklab_protocols::time::Time;
-use locklab_scenarios::live::codec::{encode_packet, record_of_change};
-use locklab_scenarios::live::disk::DiskFile;
-use locklab_scenarios::live::frame::{Envelope, HEADER, enclose};
+use locklab_contract::contract::{Effect, Erased, Input, Reading};
+use locklab_contract::id::NodeId;
+use locklab_contract::system::{Buffers, PacketOf, System, SystemConfig, SystemInput};
+use locklab_contract::time::Time;
+use locklab_live::codec::{encode_packet, record_of_change};
+use locklab_live::disk::DiskFile;
+use locklab_live::frame::{Envelope, HEADER, enclose};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 

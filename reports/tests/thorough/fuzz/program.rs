@@ -19,13 +19,13 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 /// Enough for a few simulated minutes of most locks.
-const MOST_EVENTS: &str = "10000";
+const MAX_EVENTS: &str = "10000";
 
 /// A process costs more than a reader: one of so many inputs is run.
 const PROCESSES: usize = 25;
 
 /// In MiB, as the program counts it.
-const MOST_MEMORY: &str = "128";
+const MAX_MEMORY: &str = "128";
 
 /// In KiB, as the system counts it.
 const ADDRESSES: u64 = 1 << 20;
@@ -75,7 +75,7 @@ fn ended(file: &Path, lock: &str, seed: u64) -> String {
     command.args(["-c", &bounded]);
     command.arg(program.unwrap_or_else(|| env!("CARGO_BIN_EXE_locklab").into()));
     command.args(["compare", "--quiet", "--seeds", "1", "--first-seed", &seed.to_string()]);
-    command.args(["--most-events", MOST_EVENTS, "--most-memory", MOST_MEMORY]);
+    command.args(["--max-events", MAX_EVENTS, "--max-memory", MAX_MEMORY]);
     command.args(["--protocol", lock, "--scenario"]).arg(file);
     let mut child =
         command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("a shell runs");

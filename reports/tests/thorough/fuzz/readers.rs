@@ -2,29 +2,33 @@
 //! can be read. The tests and the fuzz targets call the same ones.
 
 use super::TREE;
-use locklab::checks::ModelReport;
-use locklab::envelope::EnvelopeState;
-use locklab::gate::{Baseline, Tolerances, changes};
-use locklab::merge::merge;
-use locklab::mutants::{patch::Mutant, score::Score};
-use locklab::report::{Report, ReportContext, ReportShard, Seeds};
-use locklab::summary::{self, Summary};
-use locklab::terminal::Terminal;
-use locklab::{ReplayCommands, html, junit, markdown};
-use locklab_protocols::contract::{EncodedValue, Erased, Guarantee};
-use locklab_protocols::id::{NodeId, ServerId};
-use locklab_protocols::spec::linearizable::{
-    Budget, History, LockSemantics, MutexSemantics, check, read_edn, read_json_lines,
-    write_json_lines,
-};
-use locklab_protocols::stable_hash::StableHasher;
+use locklab_comparison::suite;
+use locklab_contract::contract::{EncodedValue, Erased, Guarantee};
+use locklab_contract::id::{NodeId, ServerId};
+use locklab_contract::stable_hash::StableHasher;
+use locklab_core::spec::linearizable::{Budget, History, LockSemantics, MutexSemantics, check};
+use locklab_formats::checks::ModelReport;
+use locklab_formats::envelope::EnvelopeState;
+use locklab_formats::gate::{Baseline, Tolerances, changes};
+use locklab_formats::merge::merge;
+use locklab_formats::report::{Report, ReportContext, ReportShard, Seeds};
+use locklab_formats::summary::{self, Summary};
+use locklab_formats::{html, junit, markdown};
+use locklab_history::{ReadOptions, RecordedHistory, read_edn};
+use locklab_live::disk::DiskFile;
+use locklab_live::{codec, frame};
+use locklab_mutation_testing::error::TreeError;
+use locklab_mutation_testing::patch::Mutant;
+use locklab_mutation_testing::score::Score;
 use locklab_scenarios::artifact::Artifact;
-use locklab_scenarios::live::{codec, disk::DiskFile, frame};
 use locklab_scenarios::registry::Registry;
+use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::{KnownLocks, RunBudget, Scenario};
-use locklab_scenarios::sim::Recording;
-use locklab_scenarios::{catalogue, promise, suite};
+use locklab_scenarios::{catalogue, promise};
+use locklab_sim::Recording;
+use locklab_text::terminal::Terminal;
 use std::fs;
+use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::LazyLock;
 use std::sync::atomic::AtomicBool;
@@ -45,12 +49,12 @@ readers! {
 }
 
 /// So many events has a run at the most, so that thousands of them take seconds.
-const MOST_EVENTS: u64 = 3_000;
+const MAX_EVENTS: u64 = 3_000;
 
 /// In MiB.
-const MOST_MEMORY: u64 = 64;
+const MAX_MEMORY: u64 = 64;
 
-static SHELF: LazyLock<Registry> = LazyLock::new(Registry::shelf);
+static BUILTIN: LazyLock<Registry> = LazyLock::new(Registry::builtin);
 
 fn text(input: &[u8]) -> Result<&str, String> {
     std::str::from_utf8(input).map_err(|error| error.to_string())
@@ -63,12 +67,12 @@ fn is_one_of(many: u64, input: &[u8]) -> bool {
 
 /// A lock that a scenario file is for; any, if it is no scenario or for none.
 pub(crate) fn lock_for(input: &[u8]) -> &'static str {
-    let mut names = SHELF.names();
+    let mut names = BUILTIN.names();
     let first = StableHasher::hash_of(&input) as usize % names.len();
     names.rotate_left(first);
     let read = text(input).ok().and_then(|text| Scenario::from_toml("scenario.toml", text).ok());
     let fits = |name: &&str| {
-        let lock = read.as_ref().map(|scenario| (scenario, SHELF.build(name, scenario)));
+        let lock = read.as_ref().map(|scenario| (scenario, BUILTIN.build(name, scenario)));
         lock.is_some_and(|(scenario, lock)| lock.is_ok_and(|lock| scenario.is_for(lock.as_ref())))
     };
     names.iter().copied().find(fits).unwrap_or(names[0])
@@ -79,7 +83,7 @@ fn scenario(input: &[u8]) -> Result<(), String> {
     let scenario = read.map_err(|why| why.to_string())?;
     let again = Scenario::from_toml("again.toml", &scenario.to_toml());
     assert!(again.is_ok_and(|again| again == scenario), "what was written is not read back");
-    for entry in SHELF.entries() {
+    for entry in BUILTIN.entries() {
         for promised in entry.build(&scenario).promises() {
             let _ = promise::inside(&promised, &scenario);
         }
@@ -89,11 +93,11 @@ fn scenario(input: &[u8]) -> Result<(), String> {
 
 fn run(input: &[u8]) -> Result<(), String> {
     let name = lock_for(input);
-    let budget = RunBudget { most_events: Some(MOST_EVENTS), most_memory: Some(MOST_MEMORY) };
-    let known = KnownLocks::shelf().for_these(&[name]).within(budget);
+    let budget = RunBudget { max_events: Some(MAX_EVENTS), max_memory: Some(MAX_MEMORY) };
+    let known = KnownLocks::builtin().for_these(&[name]).within(budget);
     let read = Scenario::from_toml_for("scenario.toml", text(input)?, &known);
     let scenario = read.map_err(|why| why.to_string())?;
-    let lock = SHELF.build(name, &scenario)?;
+    let lock = BUILTIN.build(name, &scenario)?;
     if let Some(why) = scenario.why_not_for(lock.as_ref()) {
         return Err(why);
     }
@@ -111,7 +115,7 @@ fn run(input: &[u8]) -> Result<(), String> {
 
 /// The report of a small comparison on these seeds.
 pub(crate) fn compared(first: u64, count: u64) -> Report {
-    let locks = SHELF.only(&["ttl-naive", "ttl", "redlock"]).expect("they are on the shelf");
+    let locks = BUILTIN.only(&["ttl-naive", "ttl", "redlock"]).expect("they are built in");
     let scenarios = ["calm", "gc-pause-past-lease"];
     let scenarios = scenarios.map(|name| catalogue::find(name).expect("it is in the catalogue"));
     let seeds = first..first + count;
@@ -147,8 +151,8 @@ fn use_up(report: &Report, input: &[u8]) {
         let again = Report::from_json(&report.to_json());
         assert_eq!(again.as_ref(), Ok(report), "what was written is not read back");
         html::report(report);
-        junit::junit(report);
-        markdown::markdown(report);
+        junit::junit(report, &[]);
+        markdown::markdown(report, &[]);
     }
     let baseline = Baseline::of(report, Tolerances::default());
     match changes(&baseline, report) {
@@ -172,7 +176,7 @@ fn baseline(input: &[u8]) -> Result<(), String> {
     let baseline = Baseline::from_json(text(input)?).map_err(|why| why.to_string())?;
     let again = Baseline::from_json(&baseline.to_json());
     assert_eq!(again.as_ref(), Ok(&baseline), "what was written is not read back");
-    changes(&baseline, &COMPARED).map(drop).map_err(Into::into)
+    changes(&baseline, &COMPARED).map(drop).map_err(|why| why.to_string())
 }
 
 fn summary(input: &[u8]) -> Result<(), String> {
@@ -195,13 +199,13 @@ fn envelope_state(input: &[u8]) -> Result<(), String> {
 }
 
 fn mutant(input: &[u8]) -> Result<(), String> {
-    let mutant = Mutant::parse(text(input)?)?;
+    let mutant = Mutant::parse(text(input)?).map_err(|why| why.to_string())?;
     let mut text_of = |file: &str| {
         let is_lock = file.starts_with("protocols/") && !file.contains("..");
         let text = is_lock.then(|| fs::read_to_string(Path::new(TREE).join(file)).ok()).flatten();
-        text.ok_or_else(|| format!("`{file}` does not exist"))
+        text.ok_or_else(|| TreeError::io("read", file.as_ref())(ErrorKind::NotFound.into()))
     };
-    mutant.changed(&mut text_of).map(drop)
+    mutant.changed(&mut text_of).map(drop).map_err(|why| why.to_string())
 }
 
 fn mutation_score(input: &[u8]) -> Result<(), String> {
@@ -225,10 +229,10 @@ fn artifact(file: &str, input: &[u8]) -> Result<(), String> {
             fs::copy(kept.join(name), there).expect("copied");
         }
     }
-    let artifact = Artifact::load(folder.path(), &KnownLocks::shelf())?;
-    let entry = SHELF.entry(&artifact.finding.protocol)?;
+    let artifact = Artifact::load(folder.path(), &KnownLocks::builtin())?;
+    let entry = BUILTIN.entry(&artifact.finding.protocol)?;
     if is_one_of(4, input) && artifact.scenario.is_for(entry.build(&artifact.scenario).as_ref()) {
-        artifact.play(entry, Recording::Nothing);
+        artifact.replay(entry, Recording::Nothing);
     }
     Ok(())
 }
@@ -250,9 +254,8 @@ fn checked(history: &History) {
 }
 
 fn history(input: &[u8]) -> Result<(), String> {
-    let history = read_json_lines(text(input)?).map_err(|why| why.to_string())?;
-    let again = read_json_lines(&write_json_lines(&history));
-    assert!(again.is_ok_and(|again| again == history), "what was written is not read back");
+    let history = RecordedHistory::read(text(input)?, &ReadOptions::default());
+    let history = history.map_err(|why| why.to_string())?.for_checker();
     check(&history, MutexSemantics::FENCED, Budget { steps: 2_000 });
     checked(&history);
     Ok(())
@@ -267,8 +270,8 @@ fn edn(input: &[u8]) -> Result<(), String> {
 /// A lock as live nodes have it, by the first byte of an input, and the rest.
 fn erased(input: &[u8]) -> Result<(Erased, &[u8]), String> {
     let (first, rest) = input.split_first().ok_or("it is empty")?;
-    let names = SHELF.names();
-    let lock = SHELF.erased(names[usize::from(*first) % names.len()], &Scenario::default())?;
+    let names = BUILTIN.names();
+    let lock = BUILTIN.erased(names[usize::from(*first) % names.len()], &Scenario::default())?;
     Ok((lock, rest))
 }
 

@@ -4,12 +4,12 @@ use super::TREE;
 use super::nodes::{disk_file, first_steps};
 use super::readers::{compared, part};
 use crate::program::command;
-use locklab::checks::ModelReport;
-use locklab::gate::{Baseline, Tolerances};
-use locklab::mutants::patch::Mutant;
-use locklab::mutants::score::{ControlTrial, MutantRow, Score};
-use locklab::mutants::trial::Trial;
-use locklab_protocols::id::NodeId;
+use locklab_contract::id::NodeId;
+use locklab_formats::checks::ModelReport;
+use locklab_formats::gate::{Baseline, Tolerances};
+use locklab_mutation_testing::patch::Mutant;
+use locklab_mutation_testing::score::{ControlTrial, MutantRow, Score};
+use locklab_mutation_testing::trial::Trial;
 use locklab_scenarios::catalogue;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
@@ -39,8 +39,8 @@ pub(crate) fn inputs_of(kind: &str) -> Vec<Vec<u8>> {
         "mutation_score" => vec![mutation_score().into()],
         "finding" => kept().iter().map(|folder| read(&folder.join("finding.json"))).collect(),
         "schedule" => vec![read(&kept()[0].join("schedule.json"))],
-        "history" => files("protocols/core/tests/histories", "jsonl"),
-        "edn" => files("protocols/core/tests/histories", "edn"),
+        "history" => files("protocols/history/tests/histories", "jsonl"),
+        "edn" => files("protocols/history/tests/histories", "edn"),
         "frame" | "disk" => of_nodes(kind),
         other => panic!("nobody knows what a valid {other} is"),
     }
@@ -95,7 +95,10 @@ fn envelope_state() -> String {
 }
 
 fn patches() -> Vec<Vec<u8>> {
-    let families = locklab::locks::FAMILIES.iter().copied().filter_map(locklab::locks::directory);
+    let families = locklab_protocols::locks::FAMILIES
+        .iter()
+        .copied()
+        .filter_map(locklab_protocols::locks::directory);
     let folders = families.map(|family| format!("{family}/mutants"));
     let folders = folders.filter(|folder| std::path::Path::new(TREE).join(folder).is_dir());
     folders.flat_map(|folder| files(&folder, "patch")).collect()
@@ -113,10 +116,10 @@ fn mutation_score() -> String {
 /// Of each lock some frames, or the disks of a server and of the storage; before them stand the number
 /// of the lock and, for a disk, of the kind of node.
 fn of_nodes(kind: &str) -> Vec<Vec<u8>> {
-    let shelf = Registry::shelf();
+    let builtin = Registry::builtin();
     let mut inputs = Vec::new();
-    for (number, name) in (0_u8..).zip(shelf.names()) {
-        let seen = first_steps(shelf.erased(name, &Scenario::default()).expect("on the shelf"));
+    for (number, name) in (0_u8..).zip(builtin.names()) {
+        let seen = first_steps(builtin.erased(name, &Scenario::default()).expect("on the shelf"));
         if kind == "frame" {
             let some = seen.frames.iter().step_by(9);
             inputs.extend(some.map(|payload| [&[number], &payload[..]].concat()));

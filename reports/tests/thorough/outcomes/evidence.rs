@@ -1,18 +1,20 @@
 //! The evidence that each word of a cell needs.
 
 use super::built_in;
-use locklab::contract::{Guarantee, Promise};
-use locklab::family::Description;
-use locklab::report::Report;
-use locklab::scenarios::any_lock::{AnyLock, hosted::Host};
-use locklab::scenarios::deployment::Deployment;
-use locklab::scenarios::questions::Question::{self, *};
-use locklab::scenarios::questions::{Case, Evidence, Setup, Stall, Subject};
-use locklab::scenarios::scenario::{OwnNumbers, Scenario};
-use locklab::sim::fault::{DiskLoss, Fault};
-use locklab::sim::{Recording, RunOutcome, Schedule};
-use locklab::{Registry, contract};
+use locklab::Registry;
+use locklab_contract::contract;
+use locklab_contract::contract::{Guarantee, Promise};
+use locklab_contract::family::Description;
 use locklab_formats::outcomes::{Answer, Searches};
+use locklab_formats::report::Report;
+use locklab_scenarios::any_lock::AnyLock;
+use locklab_scenarios::any_lock::hosted::Host;
+use locklab_scenarios::deployment::Deployment;
+use locklab_scenarios::questions::Question::{self, *};
+use locklab_scenarios::questions::{Case, Evidence, Setup, Stall, Subject};
+use locklab_scenarios::scenario::{Overrides, Scenario};
+use locklab_sim::fault::{DiskLoss, Fault};
+use locklab_sim::{Recording, RunOutcome, Schedule};
 use std::time::Duration;
 
 #[derive(Clone, Debug, Default)]
@@ -48,22 +50,27 @@ impl AnyLock for Renamed {
     fn run(&self, scenario: &Scenario, seed: u64, record: Recording<'_>) -> RunOutcome {
         self.0.run(scenario, seed, record)
     }
-    fn write_down(
+    fn record_schedule(
         &self,
         scenario: &Scenario,
         seed: u64,
         record: Recording<'_>,
     ) -> (RunOutcome, Schedule) {
-        self.0.write_down(scenario, seed, record)
+        self.0.record_schedule(scenario, seed, record)
     }
-    fn play(&self, scenario: &Scenario, schedule: &Schedule, record: Recording<'_>) -> RunOutcome {
-        self.0.play(scenario, schedule, record)
+    fn replay(
+        &self,
+        scenario: &Scenario,
+        schedule: &Schedule,
+        record: Recording<'_>,
+    ) -> RunOutcome {
+        self.0.replay(scenario, schedule, record)
     }
 }
 
 /// The TTL lock with one setting, as a user's lock.
 fn own_lock(key: &str, value: &str, disguise: Disguise) -> Registry {
-    let ttl = Registry::shelf().entry("ttl").expect("a built-in lock").clone();
+    let ttl = Registry::builtin().entry("ttl").expect("a built-in lock").clone();
     let description = Description { name: "mine", build: None, ..ttl.description().clone() };
     let settings = Scenario::default().set(key, value);
     Registry::empty()
@@ -88,7 +95,8 @@ fn words(evidence: Evidence) -> [&'static str; 2] {
     let rows = evidence.row.includes().iter().chain([&evidence.row]);
     let copies = rows.map(|row| Evidence { row: *row, ..evidence.clone() });
     let searches = Searches { evidence: copies.collect(), ..Searches::default() };
-    let answer = Answer::of(&Report::default(), Some(&searches), &evidence.protocol, evidence.row);
+    let report = Report { searches: Some(searches), ..Report::default() };
+    let answer = Answer::of(&report, &evidence.protocol, evidence.row);
     [answer.unfenced.words(), answer.fenced.words()]
 }
 
@@ -133,7 +141,7 @@ fn safe_needs_a_promise_and_enough_conclusive_runs() {
     assert_eq!(words(Evidence { inconclusive_runs: 1, ..evidence }), ["none found"; 2]);
     assert_eq!(words(search(&promising(Vec::new()), HolderCrashes)), ["none found"; 2]);
     assert_eq!(words(search_in(&Setup::default(), &ttl, HolderCrashes, 2)), ["none found"; 2]);
-    let cut_off = Setup::new(Scenario::default().most_events(10), &Deployment::default());
+    let cut_off = Setup::new(Scenario::default().max_events(10), &Deployment::default());
     assert_eq!(words(search_in(&cut_off, &ttl, HolderCrashes, 20)), ["not tested"; 2]);
 }
 
@@ -163,7 +171,8 @@ fn what_a_host_cannot_inject_or_observe_is_not_a_result() {
     assert_eq!(words(search(&lock, ClockJumps))[0], "not tested");
     assert_eq!(words(search(&lock, ServerRestarts))[0], "not tested");
     assert_eq!(words(search(&lock, HolderCrashes))[0], "safe");
-    let costs = Subject::new(&lock.entries()[0], &Setup::default()).costs();
+    let costs =
+        locklab_comparison::costs::Costs::of(&Subject::new(&lock.entries()[0], &Setup::default()));
     assert_eq!((costs.servers, costs.syncs_per_grant_permille), (1, None));
     // The part of the fault that can be injected still finds these.
     assert_eq!(words(search(&hosted("expiry", "wall"), ClockJumps))[0], "lost update");
@@ -189,10 +198,8 @@ fn the_search_finds_the_known_weaknesses_of_designs() {
 #[test]
 fn long_jobs_are_not_mistaken_for_a_stall() {
     let [lease, hold] = [30, 20].map(|seconds| Some(Duration::from_secs(seconds)));
-    let setup = Setup::new(
-        Scenario::default(),
-        &OwnNumbers { lease, hold, ..OwnNumbers::default() }.into(),
-    );
+    let setup =
+        Setup::new(Scenario::default(), &Overrides { lease, hold, ..Overrides::default() }.into());
     let stall = |row| stall_in_seconds(search_in(&setup, &built_in(&["ttl"]), row, 20));
     assert_eq!([stall(NoFault), stall(HolderCrashes)], [0, 30]);
 }
@@ -215,7 +222,7 @@ fn mutual_exclusion_is_no_reason_for_safe_if_the_lock_passes_on_at_once() {
     // With equal delays, no grant overtakes a write, so no run shows the harm.
     let round_trip = Some(Duration::from_millis(10));
     let setup =
-        Setup::new(Scenario::default(), &OwnNumbers { round_trip, ..OwnNumbers::default() }.into());
+        Setup::new(Scenario::default(), &Overrides { round_trip, ..Overrides::default() }.into());
     let unfenced = |lock| words(search_in(&setup, &built_in(&[lock]), HolderCrashes, 20))[0];
     assert_eq!([unfenced("postgres"), unfenced("ttl")], ["none found", "safe"]);
 }
@@ -225,7 +232,7 @@ fn a_lock_that_its_holder_frees_on_a_loss_is_not_safe_where_it_is_lost() {
     // This handover takes 200 ms, and no write is overtaken.
     let round_trip = Some(Duration::from_millis(100));
     let setup =
-        Setup::new(Scenario::default(), &OwnNumbers { round_trip, ..OwnNumbers::default() }.into());
+        Setup::new(Scenario::default(), &Overrides { round_trip, ..Overrides::default() }.into());
     let unfenced = |lock| words(search_in(&setup, &built_in(&[lock]), ServersPartitioned, 8))[0];
     assert_eq!([unfenced("raft"), unfenced("ttl-watchdog")], ["none found", "safe"]);
 }

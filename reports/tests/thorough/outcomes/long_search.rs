@@ -1,8 +1,8 @@
 //! The release check of the table: a much longer search finds nothing clearly worse.
 
 use super::{built_in, default_cell};
-use locklab::report::Seeds;
-use locklab::scenarios::questions::{Question, RunId, Setup, Stall, Subject};
+use locklab_formats::report::Seeds;
+use locklab_scenarios::questions::{Question, RunId, Setup, Stall, Subject};
 
 const BUDGET: u64 = 50;
 

@@ -3,10 +3,10 @@
 
 use super::long_search::is_clearly_longer;
 use super::{built_in, default_cell};
-use locklab::contract::Fencing;
-use locklab::scenarios::questions::{Harm, Question, STALL_MS, Stall};
-use locklab::scenarios::scenario::{KnownLocks, Scenario};
-use locklab::sim::{Recording, RunOutcome};
+use locklab_contract::contract::Fencing;
+use locklab_scenarios::questions::{Harm, Question, STALL_MS, Stall};
+use locklab_scenarios::scenario::{KnownLocks, Scenario};
+use locklab_sim::{Recording, RunOutcome};
 use std::path::{Path, PathBuf};
 
 fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> {
@@ -48,7 +48,7 @@ fn no_scenario_is_worse_than_the_cell_of_its_row() {
     for directory in entries(&root) {
         let row = Question::ALL.into_iter().find(|row| directory.ends_with(row.name()));
         for file in entries(&directory) {
-            let scenario = Scenario::load(&file, &KnownLocks::shelf()).expect("a scenario");
+            let scenario = Scenario::load(&file, &KnownLocks::builtin()).expect("a scenario");
             assert!(!scenario.protocols.is_empty(), "{} lists no lock", scenario.name);
             for lock in &scenario.protocols {
                 let is_bad = assert_covered(&scenario, lock, row.expect("the name of a row"));

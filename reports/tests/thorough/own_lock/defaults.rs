@@ -1,13 +1,12 @@
 //! What Locklab finds in a lock that declares neither promises nor models.
 
 use super::quirky_lease::*;
-use locklab::model::ModelConfig;
 use locklab::prelude::*;
-use locklab::scenarios::determinism::Divergence;
-use locklab::scenarios::registry::RegisteredLock;
-use locklab::scenarios::search::standard::{Outcome, Scope};
+use locklab_contract::model::ModelConfig;
 use locklab_models::defaults::{derived_disk_loss, derived_models, walk_models, walk_steps};
 use locklab_models::{CheckOutcome, CheckReport, Limits, ModelCheck};
+use locklab_scenarios::registry::RegisteredLock;
+use locklab_scenarios::search::standard::{Outcome, Scope};
 
 fn lock<const QUIRK: u8>() -> RegisteredLock {
     locklab::locks![Quirky<QUIRK>].entries()[0].clone()
@@ -146,8 +145,8 @@ fn a_panic_is_a_counterexample_of_both_searches_and_of_walks() {
 
 #[test]
 fn a_run_that_does_not_repeat_says_where() {
-    assert!(Divergence::of_lock(&lock::<SOUND>()).is_none());
-    let divergence = Divergence::of_lock(&lock::<RANDOM>()).unwrap().to_string();
+    assert!(lock::<SOUND>().divergence().is_none());
+    let divergence = lock::<RANDOM>().divergence().unwrap().to_string();
     assert!(
         divergence.contains("The first difference is that s1 sends Lock(Grant("),
         "{divergence}"

@@ -1,9 +1,9 @@
 //! A single run is validated, configured and judged like a fault test.
 
 use super::quirky_lease::{Lease, PANICS, Quirky, SOUND};
-use locklab::contract::Trigger;
 use locklab::prelude::*;
-use locklab::scenarios::scenario::after;
+use locklab_contract::contract::Trigger;
+use locklab_scenarios::scenario::after;
 
 const LONG: Duration = Duration::from_secs(20);
 const LOCK: Lease = Lease { lease: Duration::from_secs(10), quirk: SOUND };
@@ -85,8 +85,8 @@ fn a_lock_on_monotonic_clocks_need_not_notice_a_jump() {
         "name = 'jump'\n[[fault]]\nwhen = '2s'\nclock-jump = { target = 'servers', by = '1h' }";
     let scenario = Scenario::from_toml("jump.toml", text).unwrap();
     let run = scenario.run::<Quirky<SOUND>>(1);
-    assert_eq!(run.bites[0].count, 0);
-    let expectations = locklab::scenarios::judge::Expectations::of(&LOCK, &scenario);
+    assert_eq!(run.hits[0].count, 0);
+    let expectations = locklab_scenarios::judge::Expectations::of(&LOCK, &scenario);
     assert!(expectations.guarantees.values().all(|it| it.expected.is_none()));
     run.assert_promises();
 }

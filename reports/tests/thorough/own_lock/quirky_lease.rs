@@ -1,7 +1,7 @@
 //! A lease on one server that declares no promises, with one quirk at a time.
 
-use locklab::family::{Family, ListedLock};
 use locklab::prelude::*;
+use locklab_contract::family::{Family, ListedLock};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 pub(super) const SOUND: u8 = 0;
@@ -35,7 +35,7 @@ locklab::data! {
     #[schemars(crate = "locklab::schemars")]
     pub(super) struct Lease {
         /// The lease.
-        #[serde(with = "locklab::text::duration")]
+        #[serde(with = "locklab_contract::text::duration")]
         #[schemars(with = "String", extend("least" = "1s", "most" = "1h"))]
         pub(super) lease: Duration,
         #[schemars(skip)]

@@ -1,11 +1,11 @@
 //! A lease on a majority of three acceptors. The ballot of a grant is its fencing token.
 
 use super::has;
-use locklab::contract::Pace;
-use locklab::family::{Family, ListedLock};
 use locklab::prelude::*;
 use locklab::schemars::JsonSchema;
 use locklab::serde::{Deserialize, Serialize};
+use locklab_contract::contract::Pace;
+use locklab_contract::family::{Family, ListedLock};
 
 const RESEND: Duration = Duration::from_millis(500);
 const BACKOFF: Duration = Duration::from_millis(200);
@@ -23,7 +23,7 @@ data! {
     #[schemars(crate = "locklab::schemars")]
     pub(super) struct QuorumLease {
         /// How long an acceptor keeps a vote.
-        #[serde(with = "locklab::text::duration")]
+        #[serde(with = "locklab_contract::text::duration")]
         #[schemars(with = "String", extend("least" = "100ms", "most" = "1h"))]
         lease: Duration,
     }

@@ -1,12 +1,12 @@
 //! Draws a counterexample of the model checker as a sequence diagram, with one row for each step.
 
 use super::{BOOK, Page};
-use locklab_models::{CheckOutcome, Limits, StepKind, StoryStep, model_checks};
-use locklab_protocols::contract::{
+use locklab_contract::contract::{
     Event, Guarantee, LeaseEvent, LockEvent, Observation, StorageEvent, WorkEvent,
 };
-use locklab_protocols::id::{ClientId, NodeId, ServerId};
-use locklab_protocols::model::ModelSize;
+use locklab_contract::id::{ClientId, NodeId, ServerId};
+use locklab_contract::model::ModelSize;
+use locklab_models::{CheckOutcome, Limits, StepKind, StoryStep, model_checks};
 use locklab_scenarios::registry::Registry;
 use std::fmt::Write;
 
@@ -112,7 +112,7 @@ fn picture(story: &[StoryStep]) -> Result<String, std::fmt::Error> {
 
 #[test]
 fn the_picture_of_a_counterexample_is_that_of_its_check() {
-    let locks = Registry::shelf().only(&["ttl-naive"]).expect("it is built in").descriptions();
+    let locks = Registry::builtin().only(&["ttl-naive"]).expect("it is built in").descriptions();
     let checks = model_checks(&locks, ModelSize::default());
     let model = checks.iter().find(|it| it.protocol() == "ttl-naive").expect("it has a model");
     let report = model.check(Limits { threads: 1, breadth: 100_000, states: 1 }, &mut |_| true);

@@ -51,12 +51,13 @@ fn code(text: &str) -> String {
 
 /// The directory of a built-in family.
 fn lock_directory(family: &str) -> std::path::PathBuf {
-    Path::new(TREE).join(locklab::locks::directory(family).expect("a built-in family"))
+    Path::new(TREE).join(locklab_protocols::locks::directory(family).expect("a built-in family"))
 }
 
 /// The names of the built-in families, sorted.
 fn lock_folders() -> Vec<String> {
-    let mut names: Vec<String> = locklab::locks::FAMILIES.iter().map(|&name| name.into()).collect();
+    let mut names: Vec<String> =
+        locklab_protocols::locks::FAMILIES.iter().map(|&name| name.into()).collect();
     names.sort_unstable();
     names
 }

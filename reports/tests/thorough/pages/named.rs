@@ -34,6 +34,7 @@ fn calls(script: &str) -> impl Iterator<Item = &str> {
     lines.flat_map(|line| line.split("&& ").map(str::trim)).filter(|it| arguments(it).is_some())
 }
 
+#[expect(clippy::disallowed_methods, reason = "it waits for a real process")]
 fn wait(child: &mut Child, limit: Duration) -> Option<ExitStatus> {
     let start = Instant::now();
     while child.try_wait().unwrap().is_none() && start.elapsed() < limit {

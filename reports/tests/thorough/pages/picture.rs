@@ -4,11 +4,11 @@
 use super::source_docs::source;
 use super::{BOOK, Page};
 use locklab::Registry;
-use locklab::diagram::{Bar, Diagram};
-use locklab::report::ReportFailure;
-use locklab::scenarios::recorded_run::RepeatableRun;
-use locklab::scenarios::scenario::Scenario;
-use locklab::scenarios::story::{ALL_TIME, excerpt};
+use locklab_formats::diagram::{Bar, Diagram};
+use locklab_formats::report::ReportFailure;
+use locklab_scenarios::recorded_run::RepeatableRun;
+use locklab_scenarios::scenario::Scenario;
+use locklab_scenarios::story::{ALL_TIME, excerpt};
 use std::fmt::Write;
 
 const WIDTH: u64 = 860;
@@ -129,10 +129,10 @@ fn picture(diagram: &Diagram, breaks: &[(u64, &str)], end: u64) -> String {
 fn the_picture_of_a_pause_is_that_of_its_run() {
     let file = "scenarios/catalogue/gc-pause-past-lease-unfenced.toml";
     let scenario = Scenario::from_toml(file, &source(file)).expect("it is a scenario");
-    let lock = Registry::shelf().build("ttl", &scenario).expect("it is on the shelf");
+    let lock = Registry::builtin().build("ttl", &scenario).expect("it is built in");
     let run = RepeatableRun::new(|record| lock.run(&scenario, 1, record));
     let story = excerpt(&run, ALL_TIME);
-    let told = ReportFailure::of(&run, &story, ("ttl", &scenario.name), String::new());
+    let told = ReportFailure::of(&run, &story, "ttl", &scenario.name, String::new());
     let breaks = told.breaks.iter().filter_map(|broken| match broken.guarantee.as_str() {
         "mutual-exclusion" => Some((broken.at, "two holders")),
         "no-lost-update" => Some((broken.at, "an update is lost")),

@@ -8,7 +8,7 @@ use super::markdown::code_blocks;
 use super::{BOOK, Page, all};
 use crate::comparison::{README_COMMAND, comparison, readme_comparison};
 use crate::program::{command, stderr, stdout};
-use locklab::scenarios::scenario::Scenario;
+use locklab_scenarios::scenario::Scenario;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;

@@ -105,7 +105,7 @@ fn the_documentation_of_a_type_is_read() {
     assert_eq!(crash[0].about, "The affected nodes.");
     let losses = members("sim/src/fault/does.rs", "DiskLoss");
     assert_eq!(losses[1].name, "unsynced-lost");
-    let requests = members("scenarios/host/src/line_protocol.rs", "AdapterOperation");
+    let requests = members("scenarios/driver/src/line_protocol.rs", "AdapterOperation");
     assert_eq!((&*requests[1].name, requests[1].fields.len()), ("acquire", 2));
     assert_eq!(plain("See [`a`](crate::b) and [c] of d."), "See `a` and c of d.");
 }

@@ -7,7 +7,6 @@ mod calls;
 mod protocol;
 
 pub use protocol::serve;
-#[doc(hidden)]
 pub use protocol::serve_on;
 
 use serde::Deserialize;

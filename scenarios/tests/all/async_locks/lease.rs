@@ -1,6 +1,6 @@
 //! A small lease lock on madsim's endpoints, with optional flaws.
 
-use locklab_scenarios::async_lock::{AsyncLock, Clock, Context, Result};
+use locklab_async::{AsyncLock, Clock, Context, Result};
 use madsim::net::Endpoint;
 use madsim::time::timeout;
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! A custom lock with optional bugs: one server with a durable journal, and clients that poll it.
 
-use locklab_protocols::contract::{Assumption, Pace, Promise};
-use locklab_protocols::prelude::*;
+use locklab_contract::contract::{Assumption, Pace, Promise};
+use locklab_contract::prelude::*;
 
 const POLL: Duration = Duration::from_millis(100);
 

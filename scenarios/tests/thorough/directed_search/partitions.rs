@@ -5,9 +5,9 @@ use locklab_scenarios::promise::promised;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::search::generate;
-use locklab_scenarios::sim::Recording;
-use locklab_scenarios::sim::fault::{Cut, Fault, FaultDuration, FaultSpec, Target, Targets};
-use locklab_scenarios::sim::outcome::never_felt;
+use locklab_sim::Recording;
+use locklab_sim::fault::{Cut, Fault, FaultDuration, FaultSpec, Target, Targets};
+use locklab_sim::outcome::ineffective_fault;
 
 /// Returns the schedules among the first `count` seeds that are reserved for them, with their seeds.
 fn schedules(entry: &RegisteredLock, count: usize) -> impl Iterator<Item = (u64, Scenario)> {
@@ -26,7 +26,7 @@ fn cut_from_holder(fault: &Fault) -> Option<&Targets> {
 
 #[test]
 fn a_schedule_is_reproducible_within_a_promise_and_fully_exercised() {
-    let registry = Registry::shelf().with(Journal { bug: None });
+    let registry = Registry::builtin().with(Journal { bug: None });
     for name in ["redlock", "etcd", "dlm", "journal"] {
         let entry = registry.entry(name).expect("a registered lock");
         let schedules = Vec::from_iter(schedules(entry, 3));
@@ -36,7 +36,7 @@ fn a_schedule_is_reproducible_within_a_promise_and_fully_exercised() {
             assert_eq!(generate(entry, seed), scenario);
             assert!(!promised(lock.as_ref(), &scenario).is_empty(), "{text}");
             let outcome = lock.run(&scenario, seed, Recording::Nothing);
-            assert_eq!(never_felt(&outcome.bites), None, "{text}");
+            assert_eq!(ineffective_fault(&outcome.hits), None, "{text}");
             if name != "journal" {
                 assert_eq!(Scenario::from_toml("partitions.toml", &text).ok(), Some(scenario));
             }
@@ -46,7 +46,7 @@ fn a_schedule_is_reproducible_within_a_promise_and_fully_exercised() {
 
 #[test]
 fn a_renewing_holder_reaches_different_servers_in_consecutive_rounds() {
-    let registry = Registry::shelf();
+    let registry = Registry::builtin();
     let entry = registry.entry("redlock").expect("a built-in lock");
     assert!(schedules(entry, 12).any(|(_, scenario)| {
         let lock = entry.build(&scenario);
@@ -64,7 +64,7 @@ fn a_renewing_holder_reaches_different_servers_in_consecutive_rounds() {
 
 #[test]
 fn late_messages_still_reach_a_separated_leader() {
-    let registry = Registry::shelf();
+    let registry = Registry::builtin();
     let entry = registry.entry("raft").expect("a built-in lock");
     assert!(schedules(entry, 12).any(|(_, scenario)| {
         let mut kinds = scenario.faults.iter().map(|fault| &fault.kind);

@@ -1,7 +1,7 @@
 //! Session handling in the clients of ZooKeeper, etcd, Consul and Hazelcast.
 
 use super::violates;
-use locklab_protocols::contract::Guarantee::{self, MutualExclusion, Progress};
+use locklab_contract::contract::Guarantee::{self, MutualExclusion, Progress};
 use locklab_protocols::profiles;
 
 macro_rules! case {

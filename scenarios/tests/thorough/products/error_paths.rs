@@ -1,7 +1,7 @@
 //! What real clients do after a timeout, a reset or a late reply, as observed in their libraries.
 
 use super::violates;
-use locklab_protocols::contract::Guarantee::{self, MutualExclusion, NoDoubleRun, Progress};
+use locklab_contract::contract::Guarantee::{self, MutualExclusion, NoDoubleRun, Progress};
 
 /// Returns a scenario in which two clients, each given as its arrival and job length, run one job.
 fn two_jobs(settings: &str, clients: [(&str, &str); 2], faults: &[(&str, &str)]) -> String {

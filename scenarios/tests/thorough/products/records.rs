@@ -1,7 +1,7 @@
 //! Behaviour of client-go, Amazon's lock client, Terraform and `ILock`, as read from their sources.
 
 use super::violates;
-use locklab_protocols::contract::Guarantee::{MutualExclusion, Progress};
+use locklab_contract::contract::Guarantee::{MutualExclusion, Progress};
 
 /// Returns a scenario in which client 1 starts a job of length `hold` at once, and client 2 arrives
 /// at `arrival`. Each fault is given as its `when` and its action.

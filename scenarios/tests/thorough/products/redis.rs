@@ -1,7 +1,7 @@
 //! Verdicts that depend on how Redis drivers and Redlock libraries handle delays and errors.
 
 use super::violates;
-use locklab_protocols::contract::Guarantee::{self, MutualExclusion, NoDoubleRun, Progress};
+use locklab_contract::contract::Guarantee::{self, MutualExclusion, NoDoubleRun, Progress};
 
 /// A scenario in `product_cases/redis`, a guarantee, and the profiles to run it with.
 type Case = (&'static str, Guarantee, &'static [&'static str]);

@@ -3,7 +3,7 @@
 //! Each test also changes the setting or the fault, to show what decides the verdict.
 
 use super::violates;
-use locklab_protocols::contract::Guarantee::{
+use locklab_contract::contract::Guarantee::{
     FencedWrites, LeaseKept, Linearizable, MutualExclusion, NoLostUpdate, Progress, TokenOrder,
 };
 

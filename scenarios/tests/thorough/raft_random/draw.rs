@@ -1,17 +1,17 @@
 //! Draws a lock service and a scenario: which kinds of faults there are at all (swarm testing, Groce
 //! et al. 2012), and what they strike, when, and for how long.
 
-use locklab_protocols::application::{LockOrder, Workload};
-use locklab_protocols::contract::{Fencing, Trigger};
-use locklab_protocols::id::{ClientId, ServerId};
+use locklab_contract::application::{LockOrder, Workload};
+use locklab_contract::contract::{Fencing, Trigger};
+use locklab_contract::id::{ClientId, ServerId};
 use locklab_protocols::locks::raft::{Raft, RaftSettings};
 use locklab_scenarios::scenario::Scenario;
-use locklab_sim::chance::Chance;
 use locklab_sim::fault::{
     ClockRate, Crash, Cut, DiskLoss, DiskStall, Duplicate, Fault, FaultDuration, FaultSpec, Loss,
     Partition, PartitionShape, Pause, Reorder, Slow, SlowLinks, StrikeTime, Target, Targets,
 };
 use locklab_sim::network::Delay;
+use locklab_sim::rng::SimRng;
 use std::time::Duration;
 
 /// The time at which all faults of a drawn scenario end, in milliseconds.
@@ -23,9 +23,9 @@ fn millis(millis: u64) -> Duration {
 
 /// The lock service and the scenario of a seed.
 pub(crate) fn draw(seed: u64) -> (Raft, Scenario) {
-    let mut draw = Draw { chance: Chance::new(seed, &"plan"), servers: 5, clients: 3 };
+    let mut draw = Draw { rng: SimRng::new(seed, &"plan"), servers: 5, clients: 3 };
     draw.servers = *draw.one_of(&[3, 5, 5, 5, 7]);
-    draw.clients = draw.chance.between(2, 5) as usize;
+    draw.clients = draw.rng.between(2, 5) as usize;
     let raft = Raft { servers: draw.servers, settings: draw.settings() };
     let mut scenario = Scenario::new("random")
         .clients(draw.clients)
@@ -35,8 +35,8 @@ pub(crate) fn draw(seed: u64) -> (Raft, Scenario) {
         .heal_at(millis(HEAL_AT))
         .settle(Duration::from_secs(31))
         .progress_within(Duration::from_secs(30));
-    let kinds: Vec<u64> = (0..KINDS).filter(|_| draw.chance.percent(40)).collect();
-    let count = draw.chance.between(1, 6);
+    let kinds: Vec<u64> = (0..KINDS).filter(|_| draw.rng.percent(40)).collect();
+    let count = draw.rng.between(1, 6);
     scenario.faults = (0..count).filter_map(|_| draw.fault(&kinds)).collect();
     (raft, scenario)
 }
@@ -46,20 +46,20 @@ pub(crate) fn draw(seed: u64) -> (Raft, Scenario) {
 const KINDS: u64 = 12;
 
 struct Draw {
-    chance: Chance,
+    rng: SimRng,
     servers: usize,
     clients: usize,
 }
 
 impl Draw {
     fn one_of<'a, T>(&mut self, all: &'a [T]) -> &'a T {
-        &all[self.chance.below(all.len() as u64) as usize]
+        &all[self.rng.below(all.len() as u64) as usize]
     }
 
     /// Seldom enough for leases to end in between.
     fn often(&mut self, percent: u32, lease: Duration) -> Option<Duration> {
-        let every = lease * 3 / 2 + millis(self.chance.below(4_000));
-        self.chance.percent(percent).then_some(every)
+        let every = lease * 3 / 2 + millis(self.rng.below(4_000));
+        self.rng.percent(percent).then_some(every)
     }
 
     fn settings(&mut self) -> RaftSettings {
@@ -78,11 +78,11 @@ impl Draw {
     }
 
     fn workload(&mut self) -> Workload {
-        let locks = self.chance.between(1, 3) as u32;
-        let most = self.chance.between(1, 600);
+        let locks = self.rng.between(1, 3) as u32;
+        let most = self.rng.between(1, 600);
         Workload {
             locks,
-            locks_at_once: self.chance.between(1, u64::from(locks)) as u32,
+            locks_at_once: self.rng.between(1, u64::from(locks)) as u32,
             order: *self.one_of(&[LockOrder::Global, LockOrder::Set]),
             depth: *self.one_of(&[1, 1, 2]),
             think: (millis(10)..=millis(400)).into(),
@@ -92,8 +92,8 @@ impl Draw {
     }
 
     fn when(&mut self) -> StrikeTime {
-        if self.chance.percent(60) {
-            return StrikeTime::At(millis(self.chance.between(300, HEAL_AT - 2_000)));
+        if self.rng.percent(60) {
+            return StrikeTime::At(millis(self.rng.between(300, HEAL_AT - 2_000)));
         }
         StrikeTime::Event {
             event: *self.one_of(&[
@@ -105,45 +105,45 @@ impl Draw {
                 Trigger::Released,
                 Trigger::Checked,
             ]),
-            nth: self.chance.between(1, 12) as u32,
+            nth: self.rng.between(1, 12) as u32,
             at: Targets::default(),
-            after: millis(self.chance.below(20)),
+            after: millis(self.rng.below(20)),
         }
     }
 
     fn lasting(&mut self) -> FaultDuration {
-        match self.chance.below(8) {
+        match self.rng.below(8) {
             0 => FaultDuration::UntilHeal,
-            1..4 => FaultDuration::For(millis(self.chance.between(1, 200))),
-            _ => FaultDuration::For(millis(self.chance.between(200, 8_000))),
+            1..4 => FaultDuration::For(millis(self.rng.between(1, 200))),
+            _ => FaultDuration::For(millis(self.rng.between(200, 8_000))),
         }
     }
 
     fn server(&mut self) -> Target {
-        match self.chance.below(6) {
+        match self.rng.below(6) {
             0 | 1 => Target::Leader,
             2 => Target::Minority,
             3 => Target::Majority,
             4 => Target::Servers,
-            _ => Target::Server(ServerId::at(self.chance.below(self.servers as u64) as usize)),
+            _ => Target::Server(ServerId::at(self.rng.below(self.servers as u64) as usize)),
         }
     }
 
     fn client(&mut self) -> Target {
-        match self.chance.below(4) {
+        match self.rng.below(4) {
             0 | 1 => Target::Holder,
             2 => Target::NextWaiter,
-            _ => Target::Client(ClientId::at(self.chance.below(self.clients as u64) as usize)),
+            _ => Target::Client(ClientId::at(self.rng.below(self.clients as u64) as usize)),
         }
     }
 
     fn nodes(&mut self) -> Targets {
-        if self.chance.percent(70) { self.server().into() } else { self.client().into() }
+        if self.rng.percent(70) { self.server().into() } else { self.client().into() }
     }
 
     /// One end of a link: anybody, or some.
     fn end(&mut self) -> Targets {
-        if self.chance.percent(40) { Targets::default() } else { self.nodes() }
+        if self.rng.percent(40) { Targets::default() } else { self.nodes() }
     }
 
     /// A fault of one of these kinds.
@@ -160,7 +160,7 @@ impl Draw {
         match kind {
             0 => FaultSpec::Pause(Pause { target: self.nodes(), lasting }),
             1 => {
-                let step = millis(self.chance.between(1, 60));
+                let step = millis(self.rng.between(1, 60));
                 FaultSpec::Slow(Slow { target: self.nodes(), step, lasting })
             }
             2 => FaultSpec::Crash(Crash {
@@ -183,7 +183,7 @@ impl Draw {
                 FaultSpec::Cut(Cut {
                     from,
                     to,
-                    one_way: self.chance.percent(40),
+                    one_way: self.rng.percent(40),
                     lasting,
                     reset: None,
                 })
@@ -198,12 +198,12 @@ impl Draw {
                 FaultSpec::Duplicate(Duplicate { from, to, percent, lasting })
             }
             8 => {
-                let by = Delay::Uniform(millis(1), millis(self.chance.between(5, 900)));
+                let by = Delay::Uniform(millis(1), millis(self.rng.between(5, 900)));
                 FaultSpec::Delay(SlowLinks { from: self.end(), to: self.end(), by, lasting })
             }
             9 => {
-                let by = millis(self.chance.between(5, 1_500));
-                let percent = self.chance.between(5, 60) as u32;
+                let by = millis(self.rng.between(5, 1_500));
+                let percent = self.rng.between(5, 60) as u32;
                 FaultSpec::Reorder(Reorder {
                     from: self.end(),
                     to: self.end(),
@@ -222,12 +222,12 @@ impl Draw {
 
     /// A share of the messages in percent, from some to some.
     fn share(&mut self) -> (u32, Targets, Targets) {
-        let percent = self.chance.between(5, 60) as u32;
+        let percent = self.rng.between(5, 60) as u32;
         (percent, self.end(), self.end())
     }
 
     fn partition(&mut self, lasting: FaultDuration) -> FaultSpec {
-        match self.chance.below(3) {
+        match self.rng.below(3) {
             0 => {
                 let shapes = [
                     PartitionShape::Halves,
@@ -251,7 +251,7 @@ impl Draw {
             (Target::LeaderMajority, Target::OtherMinority),
         ]);
         let mut sides = vec![Targets::from(with), Targets::from(without)];
-        if let Some(side) = sides.get_mut(self.chance.below(3) as usize) {
+        if let Some(side) = sides.get_mut(self.rng.below(3) as usize) {
             side.0.push(Target::Holder);
         }
         FaultSpec::Partition(Partition { sides, shape: None, lasting })
@@ -260,10 +260,10 @@ impl Draw {
     fn at_random(&mut self, lasting: FaultDuration) -> FaultSpec {
         let mut sides = [vec![], vec![]];
         for server in 0..self.servers {
-            sides[usize::from(self.chance.percent(50))].push(Target::Server(ServerId::at(server)));
+            sides[usize::from(self.rng.percent(50))].push(Target::Server(ServerId::at(server)));
         }
         for client in 0..self.clients {
-            sides[usize::from(self.chance.percent(50))].push(Target::Client(ClientId::at(client)));
+            sides[usize::from(self.rng.percent(50))].push(Target::Client(ClientId::at(client)));
         }
         let sides = sides.into_iter().filter(|side| !side.is_empty()).map(Targets).collect();
         FaultSpec::Partition(Partition { sides, shape: None, lasting })

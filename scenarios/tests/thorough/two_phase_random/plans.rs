@@ -1,17 +1,17 @@
 //! Random plans, over the whole vocabulary but for disks that forget what they synced, and for
 //! wall clocks that are set wrong: nobody in this family looks at one, so that cannot bite.
 
-use locklab_protocols::application::{LockOrder, Workload};
-use locklab_protocols::contract::{Fencing, Trigger};
-use locklab_protocols::id::{ClientId, ServerId};
+use locklab_contract::application::{LockOrder, Workload};
+use locklab_contract::contract::{Fencing, Trigger};
+use locklab_contract::id::{ClientId, ServerId};
 use locklab_protocols::locks::two_phase::{ConflictPolicy, Placement, TwoPhase, TwoPhaseSettings};
 use locklab_scenarios::scenario::Scenario;
-use locklab_sim::chance::Chance;
 use locklab_sim::fault::{
     ClockRate, Crash, Cut, DiskLoss, DiskStall, Duplicate, Fault, FaultDuration, FaultSpec, Loss,
     Partition, PartitionShape, Pause, Reorder, Slow, SlowLinks, StrikeTime, Target, Targets,
 };
 use locklab_sim::network::Delay;
+use locklab_sim::rng::SimRng;
 use std::time::Duration;
 
 const POLICIES: [ConflictPolicy; 4] = [
@@ -26,36 +26,36 @@ const HEAL: Duration = Duration::from_secs(12);
 
 /// The lock and the scenario of a seed.
 pub(crate) fn draw(seed: u64) -> (TwoPhase, Scenario) {
-    let mut chance = Chance::new(seed, &"plan");
-    let lock = lock(&mut chance);
+    let mut rng = SimRng::new(seed, &"plan");
+    let lock = lock(&mut rng);
     let mut scenario = Scenario::new("random");
-    scenario.clients = chance.between(2, 5) as usize;
-    scenario.fencing = *pick(&mut chance, &[Fencing::Writes, Fencing::ReadsAndWrites]);
+    scenario.clients = rng.between(2, 5) as usize;
+    scenario.fencing = *pick(&mut rng, &[Fencing::Writes, Fencing::ReadsAndWrites]);
     scenario.heal_at = HEAL;
     scenario.settle = Duration::from_secs(40);
-    scenario.workload = workload(&mut chance);
-    if chance.percent(30) {
-        scenario.network.loss_percent = chance.between(0, 3) as u32;
-        scenario.network.duplicate_percent = chance.between(0, 20) as u32;
+    scenario.workload = workload(&mut rng);
+    if rng.percent(30) {
+        scenario.network.loss_percent = rng.between(0, 3) as u32;
+        scenario.network.duplicate_percent = rng.between(0, 20) as u32;
     }
     // Swarm testing: half of the kinds are switched off.
-    let kinds: Vec<u64> = (0..13).filter(|_| chance.percent(50)).collect();
+    let kinds: Vec<u64> = (0..13).filter(|_| rng.percent(50)).collect();
     if !kinds.is_empty() {
-        for _ in 0..chance.between(1, 5) {
-            let kind = *pick(&mut chance, &kinds);
-            scenario.faults.push(fault(&mut chance, kind, &lock, scenario.clients));
+        for _ in 0..rng.between(1, 5) {
+            let kind = *pick(&mut rng, &kinds);
+            scenario.faults.push(fault(&mut rng, kind, &lock, scenario.clients));
         }
     }
     (lock, scenario)
 }
 
-fn lock(chance: &mut Chance) -> TwoPhase {
-    let conflict = *pick(chance, &POLICIES);
-    let lease = *pick(chance, &[Some(10), Some(6), Some(4), None]);
-    let placement = *pick(chance, &[Placement::Everywhere, Placement::Spread]);
+fn lock(rng: &mut SimRng) -> TwoPhase {
+    let conflict = *pick(rng, &POLICIES);
+    let lease = *pick(rng, &[Some(10), Some(6), Some(4), None]);
+    let placement = *pick(rng, &[Placement::Everywhere, Placement::Spread]);
     let settings = TwoPhaseSettings {
-        coordinators: *pick(chance, &[1, 1, 2, 3]),
-        participants: chance.between(1, 4) as usize,
+        coordinators: *pick(rng, &[1, 1, 2, 3]),
+        participants: rng.between(1, 4) as usize,
         lease: lease.map(Duration::from_secs),
         placement,
         ..TwoPhase::with(conflict).settings
@@ -63,12 +63,12 @@ fn lock(chance: &mut Chance) -> TwoPhase {
     TwoPhase { settings }
 }
 
-fn workload(chance: &mut Chance) -> Workload {
-    let locks = chance.between(1, 4) as u32;
+fn workload(rng: &mut SimRng) -> Workload {
+    let locks = rng.between(1, 4) as u32;
     Workload {
         locks,
-        locks_at_once: chance.between(1, u64::from(locks)) as u32,
-        order: *pick(chance, &[LockOrder::Set, LockOrder::Set, LockOrder::Global, LockOrder::Own]),
+        locks_at_once: rng.between(1, u64::from(locks)) as u32,
+        order: *pick(rng, &[LockOrder::Set, LockOrder::Set, LockOrder::Global, LockOrder::Own]),
         think: (millis(20)..=millis(300)).into(),
         hold: (millis(20)..=millis(300)).into(),
         ..Workload::default()
@@ -79,67 +79,67 @@ fn millis(millis: u64) -> Duration {
     Duration::from_millis(millis)
 }
 
-fn pick<'a, T>(chance: &mut Chance, from: &'a [T]) -> &'a T {
-    &from[chance.below(from.len() as u64) as usize]
+fn pick<'a, T>(rng: &mut SimRng, from: &'a [T]) -> &'a T {
+    &from[rng.below(from.len() as u64) as usize]
 }
 
-fn when(chance: &mut Chance) -> StrikeTime {
-    if chance.percent(40) {
-        return StrikeTime::At(millis(chance.between(0, 9_000)));
+fn when(rng: &mut SimRng) -> StrikeTime {
+    if rng.percent(40) {
+        return StrikeTime::At(millis(rng.between(0, 9_000)));
     }
-    let event = *pick(chance, &Trigger::ALL);
-    let nth = chance.between(1, 9) as u32;
-    let after = if chance.percent(50) { millis(0) } else { millis(chance.between(1, 20)) };
+    let event = *pick(rng, &Trigger::ALL);
+    let nth = rng.between(1, 9) as u32;
+    let after = if rng.percent(50) { millis(0) } else { millis(rng.between(1, 20)) };
     StrikeTime::Event { event, nth, at: Targets::default(), after }
 }
 
 /// A server or a client, by number or by role.
-fn node(chance: &mut Chance, lock: &TwoPhase, clients: usize) -> Target {
+fn node(rng: &mut SimRng, lock: &TwoPhase, clients: usize) -> Target {
     let servers = (lock.settings.coordinators + lock.settings.participants) as u64;
-    match chance.below(10) {
+    match rng.below(10) {
         0 => Target::Holder,
         1 => Target::NextWaiter,
         2 => Target::Servers,
-        3 => Target::Client(ClientId(chance.between(1, clients as u64) as u32)),
+        3 => Target::Client(ClientId(rng.between(1, clients as u64) as u32)),
         4 | 5 => Target::Leader,
         6 => Target::Storage,
-        _ => Target::Server(ServerId(chance.between(1, servers) as u32)),
+        _ => Target::Server(ServerId(rng.between(1, servers) as u32)),
     }
 }
 
-fn lasting(chance: &mut Chance) -> FaultDuration {
-    let longest = *pick(chance, &[50, 500, 2_000, 3_000]);
-    FaultDuration::For(millis(chance.between(10, longest)))
+fn lasting(rng: &mut SimRng) -> FaultDuration {
+    let longest = *pick(rng, &[50, 500, 2_000, 3_000]);
+    FaultDuration::For(millis(rng.between(10, longest)))
 }
 
-fn fault(chance: &mut Chance, kind: u64, lock: &TwoPhase, clients: usize) -> Fault {
-    let when = when(chance);
-    let mut target = Targets::from(node(chance, lock, clients));
-    if matches!(when, StrikeTime::Event { .. }) && chance.percent(50) {
+fn fault(rng: &mut SimRng, kind: u64, lock: &TwoPhase, clients: usize) -> Fault {
+    let when = when(rng);
+    let mut target = Targets::from(node(rng, lock, clients));
+    if matches!(when, StrikeTime::Event { .. }) && rng.percent(50) {
         target = Targets::from(Target::Subject);
     }
-    let (from, to) = (target.clone(), Targets::from(node(chance, lock, clients)));
-    let lasting = lasting(chance);
-    let percent = chance.between(5, 60) as u32;
-    let by = millis(chance.between(5, 1_500));
+    let (from, to) = (target.clone(), Targets::from(node(rng, lock, clients)));
+    let lasting = lasting(rng);
+    let percent = rng.between(5, 60) as u32;
+    let by = millis(rng.between(5, 1_500));
     let kind = match kind {
         0 => FaultSpec::Pause(Pause { target, lasting }),
-        1 => FaultSpec::Slow(Slow { target, step: millis(chance.between(1, 60)), lasting }),
+        1 => FaultSpec::Slow(Slow { target, step: millis(rng.between(1, 60)), lasting }),
         2 | 3 => {
-            let disk = *pick(chance, &[DiskLoss::Kept, DiskLoss::UnsyncedLost]);
+            let disk = *pick(rng, &[DiskLoss::Kept, DiskLoss::UnsyncedLost]);
             // While the storage is gone, whoever holds a lock goes on holding it.
             let may_stay_down = !matches!(target.0[..], [Target::Storage | Target::Subject]);
-            let for_ever = may_stay_down && chance.percent(10);
+            let for_ever = may_stay_down && rng.percent(10);
             let lasting = if for_ever { FaultDuration::ForEver } else { lasting };
             FaultSpec::Crash(Crash { target, lasting, disk, flush: false })
         }
-        4 => FaultSpec::Cut(Cut { from, to, one_way: chance.percent(50), lasting, reset: None }),
+        4 => FaultSpec::Cut(Cut { from, to, one_way: rng.percent(50), lasting, reset: None }),
         5 => {
             let shape = *pick(
-                chance,
+                rng,
                 &[PartitionShape::Halves, PartitionShape::Bridge, PartitionShape::MajoritiesRing],
             );
-            let (sides, shape) = match chance.percent(50) {
+            let (sides, shape) = match rng.percent(50) {
                 true => (Vec::new(), Some(shape)),
                 false => (vec![from, to], None),
             };
@@ -156,7 +156,7 @@ fn fault(chance: &mut Chance, kind: u64, lock: &TwoPhase, clients: usize) -> Fau
             lasting,
         }),
         10 | 11 => {
-            let percent = chance.between(85, 115) as u32;
+            let percent = rng.between(85, 115) as u32;
             FaultSpec::ClockRate(ClockRate { target, percent, lasting })
         }
         _ => FaultSpec::DiskStall(DiskStall { target, lasting }),

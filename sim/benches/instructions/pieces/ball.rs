@@ -2,7 +2,7 @@
 //! the next one, so that nothing but the delivery of messages is in the run.
 
 use super::plan;
-use locklab_protocols::prelude::*;
+use locklab_contract::prelude::*;
 use locklab_sim::{Plan, Recording, run};
 use std::hint::black_box;
 

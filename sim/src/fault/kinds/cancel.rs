@@ -5,8 +5,8 @@ use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{
     FaultAction, FaultDuration, NodeFault, Sampler, StrikeTime, Target, Targets, Tier,
 };
-use locklab_core::text::UsageError;
-use locklab_core::text::percent::{self, Percent};
+use locklab_contract::text::UsageError;
+use locklab_contract::text::percent::{self, Percent};
 use serde::{Deserialize, Serialize};
 
 /// Calls of an async lock are cancelled, as by a timeout or another branch of a `select!`.
@@ -104,7 +104,7 @@ impl FaultKind for Cancel {
     /// Usually targets all clients until the heal. Calls are brief, so a short fault on one client
     /// rarely overlaps one.
     fn draw_typical(from: &mut Sampler<'_>) -> Option<(StrikeTime, Self)> {
-        from.chance.percent(70).then(|| {
+        from.rng.percent(70).then(|| {
             let when = StrikeTime::At(from.millis(0, from.heal_at / 2));
             let drawn = Self::draw(from, FaultDuration::UntilHeal, false);
             (when, Self { target: Target::Clients.into(), ..drawn })

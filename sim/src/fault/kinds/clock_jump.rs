@@ -1,9 +1,10 @@
 //! Wall clocks jump forward or backward.
 
 use crate::fault::kind::{FaultGroup, FaultKind};
-use crate::fault::prose;
-use crate::fault::{Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
-use crate::text::SignedDuration;
+use crate::fault::{
+    Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier, prose,
+};
+use locklab_contract::text::SignedDuration;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 

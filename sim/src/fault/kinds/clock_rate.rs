@@ -3,8 +3,8 @@
 use crate::bounds::CLOCK_RATE;
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
-use locklab_core::text::UsageError;
-use locklab_core::text::percent::{self, Percent};
+use locklab_contract::text::UsageError;
+use locklab_contract::text::percent::{self, Percent};
 use serde::{Deserialize, Serialize};
 
 /// Clocks run fast or slow. The accumulated error remains after the fault ends.

@@ -1,10 +1,10 @@
 //! Wall clocks jump back and forth.
 
 use crate::fault::kind::{FaultGroup, FaultKind};
-use crate::fault::prose;
-use crate::fault::{Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
-use crate::text::{SignedDuration, duration};
-use locklab_core::text::UsageError;
+use crate::fault::{
+    Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier, prose,
+};
+use locklab_contract::text::{SignedDuration, UsageError, duration};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 

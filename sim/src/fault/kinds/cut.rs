@@ -1,12 +1,11 @@
 //! Links between two groups are cut in one or both directions, dropping messages in flight.
 
-use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
-use crate::fault::prose;
 use crate::fault::{
-    FaultAction, FaultDuration, LinkSelector, Sampler, StrikeTime, Target, Targets, Tier,
+    FaultAction, FaultDuration, LinkFault, LinkSelector, Sampler, StrikeTime, Target, Targets,
+    Tier, prose,
 };
-use locklab_core::contract::Trigger;
+use locklab_contract::contract::Trigger;
 use serde::{Deserialize, Serialize};
 
 /// Links between two groups are cut in one or both directions, dropping messages in flight.
@@ -89,23 +88,23 @@ impl FaultKind for Cut {
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {
         let (one, other) = (from.nodes(by_event), from.end(by_event));
-        Self { from: one, to: other, one_way: from.chance.percent(40), reset: None, lasting }
+        Self { from: one, to: other, one_way: from.rng.percent(40), reset: None, lasting }
     }
 
     /// Cuts a holder off just as it renews, a third of a lease after the last renewal, and briefly
     /// enough that it can retry before the lease expires.
     fn draw_typical(from: &mut Sampler<'_>) -> Option<(StrikeTime, Self)> {
-        if !from.chance.percent(35) {
+        if !from.rng.percent(35) {
             return None;
         }
         let lease = from.lease;
         let after = from.millis(lease * 27 / 100, lease * 34 / 100);
         let lasting = FaultDuration::For(from.millis(lease / 20, lease / 6));
-        let nth = from.chance.between(1, 6) as u32;
+        let nth = from.rng.between(1, 6) as u32;
         let cut = Self {
             from: Target::Subject.into(),
             to: Target::Servers.into(),
-            one_way: from.chance.percent(40),
+            one_way: from.rng.percent(40),
             reset: None,
             lasting,
         };

@@ -1,9 +1,9 @@
 //! Messages are delayed.
 
-use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
-use crate::fault::prose;
-use crate::fault::{Extremes, FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
+use crate::fault::{
+    Extremes, FaultAction, FaultDuration, LinkFault, LinkSelector, Sampler, Targets, Tier, prose,
+};
 use crate::network::Delay;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -49,13 +49,13 @@ impl FaultKind for SlowLinks {
     fn words(&self, time: &str) -> String {
         let bound = if matches!(self.by, Delay::Constant(_)) { "" } else { "up to " };
         let (messages, by) =
-            (prose::messages(&self.from, &self.to), prose::duration(self.by.most()));
+            (prose::messages(&self.from, &self.to), prose::duration(self.by.longest()));
         format!("{messages} delayed by {bound}{by} (active{time})")
     }
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {
-        let most = from.one_of_millis(&[20, 150, 900]);
-        let by = Delay::Uniform(Duration::from_millis(1), most);
+        let max = from.one_of_millis(&[20, 150, 900]);
+        let by = Delay::Uniform(Duration::from_millis(1), max);
         Self { from: from.end(by_event), to: from.end(by_event), by, lasting }
     }
 

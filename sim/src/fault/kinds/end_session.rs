@@ -2,7 +2,7 @@
 
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
-use locklab_core::contract::OperatorAct;
+use locklab_contract::contract::OperatorAct;
 use serde::{Deserialize, Serialize};
 
 /// An operator terminates client sessions while the clients keep running.

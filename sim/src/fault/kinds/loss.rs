@@ -1,12 +1,12 @@
 //! Messages are lost.
 
 use crate::bounds::LOSS;
-use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
-use crate::fault::prose;
-use crate::fault::{Extremes, FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
-use locklab_core::text::UsageError;
-use locklab_core::text::percent::{self, Percent};
+use crate::fault::{
+    Extremes, FaultAction, FaultDuration, LinkFault, LinkSelector, Sampler, Targets, Tier, prose,
+};
+use locklab_contract::text::UsageError;
+use locklab_contract::text::percent::{self, Percent};
 use serde::{Deserialize, Serialize};
 
 /// Messages are lost.

@@ -1,12 +1,12 @@
 //! Network partitions.
 
-use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{
-    FaultAction, FaultDuration, LinkSelector, PartitionShape, Sampler, Target, Targets, Tier,
+    FaultAction, FaultDuration, LinkFault, LinkSelector, PartitionShape, Sampler, Target, Targets,
+    Tier,
 };
-use locklab_core::id::{ClientId, ServerId};
-use locklab_core::text::UsageError;
+use locklab_contract::id::{ClientId, ServerId};
+use locklab_contract::text::UsageError;
 use serde::{Deserialize, Serialize};
 
 const ISOLATE: &str = "to isolate one node, use `cut = { from = \"holder\", to = \"all\" }`";
@@ -81,7 +81,7 @@ impl FaultKind for Partition {
     }
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, _: bool) -> Self {
-        if from.servers >= 3 && from.chance.percent(50) {
+        if from.servers >= 3 && from.rng.percent(50) {
             let shape = from.one_of(&[
                 PartitionShape::Halves,
                 PartitionShape::Bridge,
@@ -96,7 +96,7 @@ impl FaultKind for Partition {
         for client in 0..from.clients {
             sides[from.below(2)].push(Target::Client(ClientId::at(client)));
         }
-        if from.chance.percent(50) {
+        if from.rng.percent(50) {
             sides[from.below(2)].push(Target::Storage);
         }
         // With all nodes on one side there would be no partition.

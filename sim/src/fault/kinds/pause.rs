@@ -4,7 +4,7 @@ use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{
     FaultAction, FaultDuration, NodeFault, Sampler, StrikeTime, Target, Targets, Tier,
 };
-use locklab_core::contract::Trigger;
+use locklab_contract::contract::Trigger;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -55,15 +55,15 @@ impl FaultKind for Pause {
     /// Half of the pauses end near the expiry, because a write that races with the next owner's
     /// first write exercises different code than a late one.
     fn draw_typical(from: &mut Sampler<'_>) -> Option<(StrikeTime, Self)> {
-        if !from.chance.percent(50) {
+        if !from.rng.percent(50) {
             return None;
         }
         let event = from.one_of(&[Trigger::Checked, Trigger::Checked, Trigger::Granted]);
-        let nth = from.chance.between(1, 6) as u32;
+        let nth = from.rng.between(1, 6) as u32;
         let lease = from.lease;
-        let lasts = match from.chance.percent(50) {
-            true => from.chance.between(lease * 8 / 10, lease * 11 / 10),
-            false => from.chance.between(lease, lease * 2),
+        let lasts = match from.rng.percent(50) {
+            true => from.rng.between(lease * 8 / 10, lease * 11 / 10),
+            false => from.rng.between(lease, lease * 2),
         };
         let lasting = FaultDuration::For(Duration::from_millis(lasts.min(from.heal_at)));
         let when = StrikeTime::Event { event, nth, at: Targets::default(), after: Duration::ZERO };

@@ -1,8 +1,7 @@
 //! Only renewal messages are lost.
 
-use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
-use crate::fault::{FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
+use crate::fault::{FaultAction, FaultDuration, LinkFault, LinkSelector, Sampler, Targets, Tier};
 use serde::{Deserialize, Serialize};
 
 /// Lease and session renewals are lost, and other messages are delivered. This models a process

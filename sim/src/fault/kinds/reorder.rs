@@ -1,13 +1,12 @@
 //! Some messages are delayed so that later ones overtake them.
 
 use crate::bounds::REORDER;
-use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
-use crate::fault::prose;
-use crate::fault::{Extremes, FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
-use crate::text::duration;
-use locklab_core::text::UsageError;
-use locklab_core::text::percent::{self, Percent};
+use crate::fault::{
+    Extremes, FaultAction, FaultDuration, LinkFault, LinkSelector, Sampler, Targets, Tier, prose,
+};
+use locklab_contract::text::percent::{self, Percent};
+use locklab_contract::text::{UsageError, duration};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 

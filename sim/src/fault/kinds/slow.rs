@@ -1,9 +1,10 @@
 //! Nodes take longer to process each step.
 
 use crate::fault::kind::{FaultGroup, FaultKind};
-use crate::fault::prose;
-use crate::fault::{Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
-use crate::text::duration;
+use crate::fault::{
+    Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier, prose,
+};
+use locklab_contract::text::duration;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 

@@ -5,8 +5,8 @@
 //! tests. Faults are triggered by the probe's own events, so they occur between the same two
 //! effects on every host.
 
-use locklab_protocols::contract::{Milestone, Trigger};
-use locklab_protocols::prelude::*;
+use locklab_contract::contract::{Milestone, Trigger};
+use locklab_contract::prelude::*;
 use locklab_sim::fault::{
     Crash, DiskLie, DiskLoss, DiskStall, Fault, FaultDuration, FaultSpec, Pause, StrikeTime,
     Target, Targets,
@@ -219,101 +219,101 @@ fn words_of_its_own(outcome: &RunOutcome) -> Vec<String> {
     words(outcome).into_iter().filter(|word| word != "a word").collect()
 }
 
-pub(crate) fn duty_1_a_crash_after_a_sync_loses_only_what_came_after(play: Host<'_>) {
+pub(crate) fn duty_1_a_crash_after_a_sync_loses_only_what_came_after(run: Host<'_>) {
     let faults = vec![crash(Trigger::Prepared, DiskLoss::UnsyncedLost)];
-    let outcome = play(Script::WriteSyncWrite, plan(faults));
+    let outcome = run(Script::WriteSyncWrite, plan(faults));
     let expected = ["life 1 with []", "wrote 1", "synced", "wrote 2", "life 2 with [1]"];
     assert_eq!(words_of_its_own(&outcome), expected);
 }
 
-pub(crate) fn duty_1_a_crash_before_the_sync_keeps_back_every_later_effect(play: Host<'_>) {
+pub(crate) fn duty_1_a_crash_before_the_sync_keeps_back_every_later_effect(run: Host<'_>) {
     let outcome =
-        play(Script::WriteSyncWrite, plan(vec![crash(Trigger::Began, DiskLoss::UnsyncedLost)]));
+        run(Script::WriteSyncWrite, plan(vec![crash(Trigger::Began, DiskLoss::UnsyncedLost)]));
     let expected = ["life 1 with []", "wrote 1", "life 2 with []"];
     assert_eq!(words_of_its_own(&outcome), expected);
 }
 
-pub(crate) fn duty_1_what_reached_the_system_survives_a_crash_of_the_process(play: Host<'_>) {
-    let outcome = play(Script::WriteSyncWrite, plan(vec![crash(Trigger::Began, DiskLoss::Kept)]));
+pub(crate) fn duty_1_what_reached_the_system_survives_a_crash_of_the_process(run: Host<'_>) {
+    let outcome = run(Script::WriteSyncWrite, plan(vec![crash(Trigger::Began, DiskLoss::Kept)]));
     let expected = ["life 1 with []", "wrote 1", "life 2 with [1]"];
     assert_eq!(words_of_its_own(&outcome), expected);
 }
 
-pub(crate) fn duty_1_a_disk_that_lies_loses_what_it_said_was_durable(play: Host<'_>) {
+pub(crate) fn duty_1_a_disk_that_lies_loses_what_it_said_was_durable(run: Host<'_>) {
     let target = Target::Server(ServerId(1));
     let lie =
         FaultSpec::DiskLie(DiskLie { target: target.into(), lasting: FaultDuration::UntilHeal });
     let lie = Fault { when: when(Trigger::Began), kind: lie };
     let faults = vec![lie, crash(Trigger::Prepared, DiskLoss::UnsyncedLost)];
-    let outcome = play(Script::WriteSyncWrite, plan(faults));
+    let outcome = run(Script::WriteSyncWrite, plan(faults));
     let expected = ["life 1 with []", "wrote 1", "synced", "wrote 2", "life 2 with []"];
     assert_eq!(words_of_its_own(&outcome), expected);
 }
 
-pub(crate) fn duty_1_a_disk_that_stalls_keeps_back_what_follows_a_write(play: Host<'_>) {
+pub(crate) fn duty_1_a_disk_that_stalls_keeps_back_what_follows_a_write(run: Host<'_>) {
     let stall = 500 * MILLISECOND;
     let target = Target::Server(ServerId(1)).into();
     let kind = FaultSpec::DiskStall(DiskStall { target, lasting: FaultDuration::For(stall) });
-    let outcome = play(Script::KeepTheWord, plan(vec![Fault { when: when(Trigger::Began), kind }]));
+    let outcome = run(Script::KeepTheWord, plan(vec![Fault { when: when(Trigger::Began), kind }]));
     assert_eq!(words(&outcome), ["life 1 with []", "kept"]);
-    let struck = outcome.bites[0].struck.expect("it struck");
+    let injected = outcome.hits[0].injected.expect("it struck");
     let kept = outcome.trace.iter().find_map(|traced| match &traced.what {
         TraceEvent::Sent { message, .. } if message.contains("kept") => Some(traced.at),
         _ => None,
     });
-    let waited = kept.expect("it was said").since(struck);
+    let waited = kept.expect("it was said").since(injected);
     assert!(waited >= stall, "it was said after {waited:?}");
-    assert!(outcome.bites[0].count > 0, "the write was kept back");
+    assert!(outcome.hits[0].count > 0, "the write was kept back");
 }
 
 /// Returns the messages of a server that is paused while two timers become due and a message
 /// arrives.
-pub(crate) fn after_a_pause(play: Host<'_>, after_pause: AfterPause) -> Vec<String> {
+pub(crate) fn after_a_pause(run: Host<'_>, after_pause: AfterPause) -> Vec<String> {
     let target = Target::Server(ServerId(1));
     let lasting = FaultDuration::For(2000 * MILLISECOND);
     let kind = FaultSpec::Pause(Pause { target: target.into(), lasting });
     let pause = Fault { when: when(Trigger::Began), kind };
-    let outcome = play(Script::TwoTimersAndAWord, Plan { after_pause, ..plan(vec![pause]) });
-    assert!(outcome.bites[0].count > 0, "something was withheld");
+    let outcome = run(Script::TwoTimersAndAWord, Plan { after_pause, ..plan(vec![pause]) });
+    assert!(outcome.hits[0].count > 0, "something was withheld");
     words(&outcome)
 }
 
-pub(crate) fn duty_2_after_a_pause_timers_come_first_if_asked_for(play: Host<'_>) {
-    let words = after_a_pause(play, AfterPause::TimersFirst);
+pub(crate) fn duty_2_after_a_pause_timers_come_first_if_asked_for(run: Host<'_>) {
+    let words = after_a_pause(run, AfterPause::TimersFirst);
     assert_eq!(words, ["life 1 with []", "Early", "Late", "a word"]);
 }
 
-pub(crate) fn duty_2_after_a_pause_messages_come_first_if_asked_for(play: Host<'_>) {
-    let words = after_a_pause(play, AfterPause::MessagesFirst);
+pub(crate) fn duty_2_after_a_pause_messages_come_first_if_asked_for(run: Host<'_>) {
+    let words = after_a_pause(run, AfterPause::MessagesFirst);
     assert_eq!(words, ["life 1 with []", "a word", "Early", "Late"]);
 }
 
-pub(crate) fn duty_2_without_a_pause_a_message_comes_when_it_comes(play: Host<'_>) {
-    let calm = play(Script::TwoTimersAndAWord, plan(Vec::new()));
+pub(crate) fn duty_2_without_a_pause_a_message_comes_when_it_comes(run: Host<'_>) {
+    let calm = run(Script::TwoTimersAndAWord, plan(Vec::new()));
     assert_eq!(words(&calm), ["life 1 with []", "a word", "Early", "Late"]);
 }
 
 /// Returns the server's last message in a run in which it crashes after both writes.
-fn last_word(play: Host<'_>, disk: DiskLoss) -> Option<String> {
-    let outcome = play(Script::WriteSyncWrite, plan(vec![crash(Trigger::Prepared, disk)]));
+fn last_word(run: Host<'_>, disk: DiskLoss) -> Option<String> {
+    let outcome = run(Script::WriteSyncWrite, plan(vec![crash(Trigger::Prepared, disk)]));
     words_of_its_own(&outcome).pop()
 }
 
-pub(crate) fn duty_3_a_restarted_node_has_its_disk(play: Host<'_>) {
-    assert_eq!(last_word(play, DiskLoss::Kept).as_deref(), Some("life 2 with [1, 2]"));
+pub(crate) fn duty_3_a_restarted_node_has_its_disk(run: Host<'_>) {
+    assert_eq!(last_word(run, DiskLoss::Kept).as_deref(), Some("life 2 with [1, 2]"));
 }
 
-pub(crate) fn duty_3_a_node_with_a_wiped_disk_has_nothing(play: Host<'_>) {
-    assert_eq!(last_word(play, DiskLoss::Wiped).as_deref(), Some("life 2 with []"));
+pub(crate) fn duty_3_a_node_with_a_wiped_disk_has_nothing(run: Host<'_>) {
+    assert_eq!(last_word(run, DiskLoss::Wiped).as_deref(), Some("life 2 with []"));
 }
 
-pub(crate) fn duty_3_a_restarted_node_has_no_timers(play: Host<'_>) {
-    let timers = play(Script::ArmTwice, plan(vec![crash(Trigger::Began, DiskLoss::Kept)]));
+pub(crate) fn duty_3_a_restarted_node_has_no_timers(run: Host<'_>) {
+    let timers = run(Script::ArmTwice, plan(vec![crash(Trigger::Began, DiskLoss::Kept)]));
     assert_eq!(words_of_its_own(&timers), ["life 1 with []", "life 2 with []"]);
 }
 
-pub(crate) fn duty_4_arming_an_armed_timer_replaces_it(play: Host<'_>) {
-    let outcome = play(Script::ArmTwice, plan(Vec::new()));
+pub(crate) fn duty_4_arming_an_armed_timer_replaces_it(run: Host<'_>) {
+    let outcome = run(Script::ArmTwice, plan(Vec::new()));
     let fired = outcome.trace.iter().filter_map(|traced| match traced.what {
         TraceEvent::Fired { node: NodeId::Server(_), .. } => Some(traced.at.0),
         _ => None,
@@ -323,8 +323,8 @@ pub(crate) fn duty_4_arming_an_armed_timer_replaces_it(play: Host<'_>) {
     assert!(fired[0] >= 1_000_000_000, "it fired at {}", fired[0]);
 }
 
-pub(crate) fn duty_6_answers_are_the_next_inputs_in_order(play: Host<'_>) {
-    let outcome = play(Script::AskTwice, plan(Vec::new()));
+pub(crate) fn duty_6_answers_are_the_next_inputs_in_order(run: Host<'_>) {
+    let outcome = run(Script::AskTwice, plan(Vec::new()));
     assert_eq!(words(&outcome), ["life 1 with []", "asked", "clock", "drawn", "a word"]);
 }
 

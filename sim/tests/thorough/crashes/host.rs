@@ -2,8 +2,8 @@
 //! order in which they were sent, and the next timer fires when none is in flight. The host can
 //! crash a server immediately before any one effect.
 
-use locklab_protocols::contract::{Effect, Event, Machine, Span, TimerExpiry};
-use locklab_protocols::prelude::*;
+use locklab_contract::contract::{Effect, Event, Machine, Span, TimerExpiry};
+use locklab_contract::prelude::*;
 use std::collections::VecDeque;
 
 /// A crash of a server immediately before it applies a given effect.

@@ -219,7 +219,7 @@ impl Guest<'_> {
             if let Some(tid) = self.running.filter(|_| first_cpu_time != Some(used)) {
                 let calls =
                     self.channel.get(NATIVE_CALLS).wrapping_add(self.channel.get(CLOCK_READS));
-                if watch.check((self.real_pid, tid), calls, used) {
+                if watch.check(self.real_pid, tid, calls, used) {
                     self.children.spinners.insert(self.real_pid);
                     self.running = None;
                 }

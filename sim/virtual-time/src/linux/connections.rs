@@ -72,13 +72,13 @@ impl World {
         self.kernel.tcp.reset_connections(node, peer)
     }
 
-    /// Returns the times at which `node` gave up retransmitting on a connection that `peer`
-    /// still had open. TCP sends nothing then, so the peer's end stays half-open.
-    pub fn abandoned_connections(&self, node: NodeId, peer: NodeId) -> Vec<Time> {
+    /// Returns the connections that `node` has ended while `peer` still had them open, and when.
+    /// Either TCP gave up retransmitting, which sends nothing, or the network dropped its reset.
+    pub fn abandoned_connections(&self, node: NodeId, peer: NodeId) -> Vec<(ConnectionId, Time)> {
         let abandoned = self.kernel.tcp.abandoned.iter();
         abandoned
-            .filter(|(by, with, _)| (*by, *with) == (node, peer))
-            .map(|(_, _, at)| *at)
+            .filter(|(_, (by, with, _))| (*by, *with) == (node, peer))
+            .map(|(id, (.., at))| (*id, *at))
             .collect()
     }
 
@@ -95,7 +95,7 @@ impl World {
             }
             _ => 0,
         });
-        self.kernel.tcp.replace_unread(id, (delivery.bytes.len(), later.sum()), bytes);
+        self.kernel.tcp.replace_unread(id, delivery.bytes.len(), later.sum(), bytes);
     }
 
     /// Sends bytes to the client of a connection as if its server had written them, and with

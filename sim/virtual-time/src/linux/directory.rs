@@ -9,11 +9,15 @@ use std::ffi::OsStr;
 use std::fs::{self, File, Permissions};
 use std::io;
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 use std::sync::Once;
 
 const PREFIX: &str = "locklab-world-";
+
+/// The supplementary group that lets the guests of root into their directory, whichever user they
+/// become. Debian, Fedora and systemd give this id to no account.
+pub(super) const GUEST_GROUP: u32 = 65_531;
 
 /// Files that replace the machine's own. Name lookup knows `localhost` and the nodes.
 const REPLACED_FILES: [(&str, &str); 4] = [
@@ -81,7 +85,8 @@ pub(super) fn stamp(nanos: u64) -> TimeSpec {
     TimeSpec::new(seconds as i64 - shift as i64, (nanos % SECOND / 1_000 * 1_000) as i64)
 }
 
-/// A directory that is removed on drop or, if the host is killed, by the next host.
+/// A directory that only this user and the guests can enter. It is removed on drop or, if the host is
+/// killed, by the next host.
 #[derive(Debug)]
 pub(super) struct Directory {
     root: PathBuf,
@@ -113,7 +118,9 @@ impl Directory {
         let parent = std::env::temp_dir().canonicalize()?;
         SWEEP.call_once(|| remove_abandoned(&parent));
         loop {
-            let root = tempfile::Builder::new().prefix(PREFIX).tempdir_in(&parent)?.keep();
+            let mut builder = tempfile::Builder::new();
+            builder.prefix(PREFIX).permissions(Permissions::from_mode(0o700));
+            let root = builder.tempdir_in(&parent)?.keep();
             // Another host may sweep the directory away before it is locked.
             let lock = match File::open(&root) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
@@ -121,9 +128,10 @@ impl Directory {
             };
             lock.lock()?;
             if root.exists() {
-                // The guests of root may run as other users.
-                let mode = if geteuid().is_root() { 0o755 } else { 0o700 };
-                lock.set_permissions(Permissions::from_mode(mode))?;
+                // This fails in a user namespace that has no other users.
+                if geteuid().is_root() && fchown(&lock, None, Some(GUEST_GROUP)).is_ok() {
+                    lock.set_permissions(Permissions::from_mode(0o750))?;
+                }
                 let status = lock.metadata()?;
                 let created = (status.mtime() * 1_000_000_000 + status.mtime_nsec()) as u64;
                 return Ok(Self { root, _lock: lock, created });

@@ -7,7 +7,7 @@ use super::mapped::MappedFile;
 use super::overlay::keep_owner;
 use super::timer::SECOND;
 use crate::Time;
-use locklab_sim::chance::Chance;
+use locklab_sim::rng::SimRng;
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::{self, File, Metadata};
 use std::io;
@@ -92,7 +92,8 @@ impl Disk {
         &mut self,
         now: Time,
         inode: Inode,
-        (offset, length): (u64, u64),
+        offset: u64,
+        length: u64,
     ) -> io::Result<()> {
         let Some(file) = self.files.get(&inode) else { return Ok(()) };
         let size = file.metadata()?.len();
@@ -235,10 +236,10 @@ impl Disk {
     }
 
     /// Undoes all unsynced changes, or all but the first few.
-    pub(super) fn lose_power(&mut self, now: Time, chance: &mut Chance) -> io::Result<()> {
+    pub(super) fn lose_power(&mut self, now: Time, rng: &mut SimRng) -> io::Result<()> {
         self.examine(now, |_| true);
-        let keeps_some = !self.unsynced.is_empty() && chance.percent(50);
-        let kept = if keeps_some { chance.below(self.unsynced.len() as u64) } else { 0 };
+        let keeps_some = !self.unsynced.is_empty() && rng.percent(50);
+        let kept = if keeps_some { rng.below(self.unsynced.len() as u64) } else { 0 };
         let lost = self.unsynced.split_off(kept as usize);
         // A removed file is restored from its data, so that comes first.
         for (_, change) in lost.iter().rev() {

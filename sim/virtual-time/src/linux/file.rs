@@ -9,7 +9,7 @@ use super::timer::Timer;
 use super::udp::UdpSocket;
 use crate::{NodeId, ProcessId};
 use libc::{EPOLLERR, EPOLLET, EPOLLHUP, EPOLLIN, EPOLLOUT, EPOLLRDHUP};
-use locklab_core::contract::Clock;
+use locklab_contract::contract::Clock;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddrV4;
 use std::ops::Range;

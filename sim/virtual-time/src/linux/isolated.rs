@@ -6,7 +6,7 @@ use super::kernel::{Kernel, Node};
 use super::process::{Process, Spawned, Thread, ThreadState, Wait};
 use super::syscall::HOSTS_FILE;
 use crate::{Config, Event, GUEST_ROOT, NodeId, ProcessId};
-use locklab_sim::chance::Chance;
+use locklab_sim::rng::SimRng;
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -27,7 +27,7 @@ impl Kernel {
         let preempt_percent = Config::default().preempt_percent;
         let mut kernel = Self::new(Config { preempt_percent, ..self.config.clone() });
         let fresh = |it: &Node| {
-            let stream = |name| Chance::new(self.now.0, &(name, it.machine.machine_id, pid_base));
+            let stream = |name| SimRng::new(self.now.0, &(name, it.machine.machine_id, pid_base));
             Node {
                 name: it.name.clone(),
                 machine: it.machine.clone(),

@@ -11,10 +11,10 @@ use super::tcp::{Effect, EndId, Segment, Tcp};
 use super::udp::{Datagram, Udp};
 use super::wall_clock::WallClockWatch;
 use crate::{Clocks, Config, Event, Network, NodeId, Packet, Time};
-use locklab_core::contract::Clock;
-use locklab_core::time::nanos;
-use locklab_sim::chance::Chance;
+use locklab_contract::contract::Clock;
+use locklab_contract::time::nanos;
 use locklab_sim::queue::{ArrivalOrder, Queue};
+use locklab_sim::rng::SimRng;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -42,8 +42,8 @@ pub(super) struct Node {
     /// When its alarms and timer descriptors are next checked.
     pub(super) timer_check: Option<Time>,
     /// What guests get from `getrandom`.
-    pub(super) entropy: Chance,
-    pub(super) scheduling: Chance,
+    pub(super) entropy: SimRng,
+    pub(super) scheduling: SimRng,
 }
 
 /// Something that is scheduled.
@@ -122,6 +122,7 @@ impl Kernel {
             (node.entropy, node.scheduling) = streams(config.seed, &node.name);
         }
         self.recorder.keeps_calls = config.log_calls;
+        self.recorder.omits_data = !config.traces_data;
         self.tcp.reports_traffic = config.report_traffic;
         self.config = config;
     }
@@ -229,6 +230,8 @@ impl Kernel {
                     if let Some(earliest) = self.arrival(segment.packet(), network) {
                         let arrival = self.tcp.keep_order(&segment, earliest);
                         self.schedule(arrival, Task::Arrive(segment));
+                    } else {
+                        self.tcp.lose(&segment, self.now);
                     }
                 }
                 Effect::SetTimer(end, at) => self.schedule(at, Task::TcpTimer(end)),
@@ -240,6 +243,6 @@ impl Kernel {
 }
 
 /// Each node has its own streams, so that a fault on one node does not reshuffle the others.
-fn streams(seed: u64, node: &str) -> (Chance, Chance) {
-    (Chance::new(seed, &("entropy", node)), Chance::new(seed, &("scheduling", node)))
+fn streams(seed: u64, node: &str) -> (SimRng, SimRng) {
+    (SimRng::new(seed, &("entropy", node)), SimRng::new(seed, &("scheduling", node)))
 }

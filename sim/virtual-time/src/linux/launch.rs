@@ -2,7 +2,7 @@
 
 use super::abi::{self, HOST_PID, SHIM_FD, SLOT, TURN};
 use super::channel::Channel;
-use super::directory::Directory;
+use super::directory::{Directory, GUEST_GROUP};
 use super::{os, routes};
 use crate::{Command, GUEST_ROOT};
 use nix::sys::memfd::{MFdFlags, memfd_create};
@@ -68,12 +68,9 @@ impl Launcher {
         real.arg0(program).arg(program).args(&command.args).current_dir(working_directory);
         real.env_clear().envs(DEFAULT_ENVIRONMENT).env("PATH", search_path(command));
         real.envs(&command.env).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        match command.user {
-            Some(ids @ (1.., _)) if ignores_permissions => {
-                os::change_user_keeping_files(&mut real, ids)
-            }
-            Some((user, group)) => _ = real.uid(user).gid(group),
-            None => {}
+        os::set_group(&mut real, GUEST_GROUP);
+        if let Some((user, group)) = command.user {
+            os::change_user(&mut real, user, group, ignores_permissions && user != 0);
         }
         os::prepare_guest(&mut real, &self.channel.file, &self.shim, &self.null);
         self.channel.set(abi::WAKE + slot, 0);
@@ -93,14 +90,25 @@ pub(super) fn working_directory(command: &Command) -> &Path {
     command.directory.as_deref().unwrap_or(Path::new(GUEST_ROOT))
 }
 
+/// Why a command's program is not found.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum NotFound {
+    #[error("its working directory {} does not exist", .0.display())]
+    Directory(PathBuf),
+    #[error("it does not exist or is not executable")]
+    Executable,
+    #[error("it is not in PATH ({})", .0.display())]
+    InPath(OsString),
+}
+
 /// Finds a command's program, and returns the path by which the guest reaches it.
 pub(super) fn find_program(
     command: &Command,
     host_path: impl Fn(&Path) -> PathBuf,
-) -> Result<PathBuf, String> {
+) -> Result<PathBuf, NotFound> {
     let start = working_directory(command);
     if !host_path(start).is_dir() {
-        return Err(format!("its working directory {} does not exist", start.display()));
+        return Err(NotFound::Directory(start.to_owned()));
     }
     let is_executable = |path: &PathBuf| {
         let status = host_path(&start.join(path)).metadata();
@@ -108,10 +116,10 @@ pub(super) fn find_program(
     };
     if command.program.components().count() > 1 {
         let found = Some(command.program.clone()).filter(is_executable);
-        return found.ok_or_else(|| "it does not exist or is not executable".to_owned());
+        return found.ok_or(NotFound::Executable);
     }
     let path = search_path(command);
     let found =
         std::env::split_paths(&path).map(|it| it.join(&command.program)).find(is_executable);
-    found.ok_or_else(|| format!("it is not in PATH ({})", path.display()))
+    found.ok_or(NotFound::InPath(path))
 }

@@ -3,7 +3,7 @@
 use super::process::{INIT, Pid};
 use super::timer::SECOND;
 use crate::{NodeId, Time};
-use locklab_sim::chance::Chance;
+use locklab_sim::rng::SimRng;
 use std::collections::BTreeSet;
 
 /// The time that a machine has been up when its world starts, in seconds.
@@ -39,36 +39,36 @@ pub(super) struct Machine {
     /// Where the ranges of ids for cached starts begin at time 0, and those that are taken.
     first_range: u32,
     used_ranges: BTreeSet<u32>,
-    chance: Chance,
+    rng: SimRng,
 }
 
 impl Machine {
     /// With an even seed, all machines count their process ids from the same number, as containers
     /// from one image do.
     pub(super) fn new(seed: u64, name: &str) -> Self {
-        let mut chance = Chance::new(seed, &("machine", name));
+        let mut rng = SimRng::new(seed, &("machine", name));
         let pid_source = ("process ids", if seed.is_multiple_of(2) { "" } else { name });
-        let last_pid = Chance::new(seed, &pid_source).between(1_000, 20_000) as u32;
+        let last_pid = SimRng::new(seed, &pid_source).between(1_000, 20_000) as u32;
         let allowed = |it: char| if it.is_ascii_alphanumeric() { it } else { '-' };
         Self {
             host_name: name.chars().map(allowed).take(MAX_HOST_NAME).collect(),
             label: name.to_owned(),
-            machine_id: random_id(&mut chance),
-            boot_id: random_id(&mut chance),
-            monotonic_offset: chance.between(UPTIME.0 * SECOND, UPTIME.1 * SECOND) as i64,
-            wall_offset: chance.below(WALL_ERROR) as i64,
+            machine_id: random_id(&mut rng),
+            boot_id: random_id(&mut rng),
+            monotonic_offset: rng.between(UPTIME.0 * SECOND, UPTIME.1 * SECOND) as i64,
+            wall_offset: rng.below(WALL_ERROR) as i64,
             last_pid,
             first_range: last_pid,
             used_ranges: BTreeSet::new(),
-            chance,
+            rng,
         }
     }
 
     /// Starts the monotonic clock again. `reading` is the simulator's.
     pub(super) fn reboot(&mut self, reading: u64) {
-        let uptime = self.chance.between(BOOT_TIME.0 * SECOND, BOOT_TIME.1 * SECOND);
+        let uptime = self.rng.between(BOOT_TIME.0 * SECOND, BOOT_TIME.1 * SECOND);
         self.monotonic_offset = uptime.wrapping_sub(reading) as i64;
-        self.boot_id = random_id(&mut self.chance);
+        self.boot_id = random_id(&mut self.rng);
     }
 
     /// A new process or thread id. A node never reuses one.
@@ -86,8 +86,8 @@ impl Machine {
     }
 }
 
-fn random_id(chance: &mut Chance) -> u128 {
-    u128::from(chance.number()) << 64 | u128::from(chance.number())
+fn random_id(rng: &mut SimRng) -> u128 {
+    u128::from(rng.number()) << 64 | u128::from(rng.number())
 }
 
 /// The number by which guests know a process or thread.

@@ -3,13 +3,12 @@
 
 use super::abi::{MAX_FDS, NULL_FD, SHARED_FD, SHIM_FD};
 use std::fs::File;
-use std::io;
 use std::os::fd::{AsRawFd, RawFd};
 use std::os::unix::process::CommandExt;
 use std::process::Command;
-use std::ptr;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
+use std::{io, ptr};
 
 /// A mapping of a file that guests map too.
 ///
@@ -80,8 +79,20 @@ pub(super) fn prepare_guest(command: &mut Command, shared: &File, shim: &File, n
     unsafe { command.pre_exec(move || reset_process(descriptors)) };
 }
 
-/// Makes `command` run as a user and a group that keep root's access to files, and no other privilege.
-pub(super) fn change_user_keeping_files(command: &mut Command, (user, group): (u32, u32)) {
+/// Gives `command` this supplementary group and no other. Only root can, and only its guests need one.
+pub(super) fn set_group(command: &mut Command, group: u32) {
+    // SAFETY: as in `prepare_guest`. The kernel reads only `group`.
+    unsafe {
+        command.pre_exec(move || {
+            libc::setgroups(1, &raw const group);
+            Ok(())
+        })
+    };
+}
+
+/// Makes `command` run as a user and a group. With `keeps_files`, it keeps root's access to files, and
+/// no other privilege.
+pub(super) fn change_user(command: &mut Command, user: u32, group: u32, keeps_files: bool) {
     const CAP_DAC_OVERRIDE: u64 = 1;
     const CAP_FOWNER: u64 = 3;
     const VERSION_3: u32 = 0x2008_0522;
@@ -91,11 +102,15 @@ pub(super) fn change_user_keeping_files(command: &mut Command, (user, group): (u
         let (mut header, sets) = ([VERSION_3, 0], [kept, kept, kept, 0, 0, 0]);
         // SAFETY: these calls change only the state of the new process, and use only locals.
         unsafe {
-            // Otherwise `setuid` would drop the capabilities, and `access` would ignore them.
-            check(libc::prctl(libc::PR_SET_SECUREBITS, libc::SECBIT_NO_SETUID_FIXUP as u64))?;
-            check(libc::setgroups(0, ptr::null()))?;
+            if keeps_files {
+                // Otherwise `setuid` would drop the capabilities, and `access` would ignore them.
+                check(libc::prctl(libc::PR_SET_SECUREBITS, libc::SECBIT_NO_SETUID_FIXUP as u64))?;
+            }
             check(libc::setgid(group))?;
             check(libc::setuid(user))?;
+            if !keeps_files {
+                return Ok(());
+            }
             check(libc::syscall(libc::SYS_capset, header.as_mut_ptr(), sets.as_ptr()) as i32)?;
             [CAP_DAC_OVERRIDE, CAP_FOWNER].into_iter().try_for_each(|capability| {
                 let raise = libc::PR_CAP_AMBIENT_RAISE as u64;

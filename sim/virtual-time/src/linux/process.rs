@@ -45,6 +45,8 @@ pub(super) struct Process {
     pub(super) started: u64,
     pub(super) clock_reads: u64,
     pub(super) parent: Pid,
+    /// The thread that has created it, which is the first choice for its `SIGCHLD`.
+    pub(super) parent_thread: Tid,
     pub(super) group: Pid,
     pub(super) session: Pid,
     pub(super) program: PathBuf,
@@ -54,6 +56,10 @@ pub(super) struct Process {
     pub(super) fd_map_address: u64,
     pub(super) dispositions: Dispositions,
     pub(super) pending_signals: SignalSet,
+    /// The thread that each of them is meant for, unless all threads block it.
+    pub(super) signal_threads: BTreeMap<i32, Tid>,
+    /// The last thread that got a signal in place of another. The next search begins there.
+    pub(super) last_substitute: Tid,
     pub(super) last_signal_sender: Pid,
     pub(super) alarm: Timer,
     /// Set when it has ended and its parent has not waited for it yet.
@@ -78,6 +84,7 @@ impl Process {
             started: 0,
             clock_reads: 0,
             parent: INIT,
+            parent_thread: INIT,
             group: pid,
             session: pid,
             program,
@@ -85,6 +92,8 @@ impl Process {
             fd_map_address: 0,
             dispositions: Dispositions::default(),
             pending_signals: 0,
+            signal_threads: BTreeMap::new(),
+            last_substitute: pid,
             last_signal_sender: INIT,
             alarm: Timer::default(),
             exit_status: None,
@@ -191,6 +200,8 @@ pub(super) struct Request {
     pub(super) deadline: Option<Deadline>,
     /// The signal mask while it waits, if that is not the thread's.
     pub(super) signal_mask: Option<SignalSet>,
+    /// The signals that it waits for with `sigwait`.
+    pub(super) awaited_signals: SignalSet,
     /// The file that it waits on, which stays open even if another thread closes the descriptor.
     pub(super) held_file: Option<FileId>,
     /// The bytes that it has transferred so far.
@@ -247,7 +258,7 @@ impl Kernel {
         let Some(process) = self.processes.get(&pid).filter(|it| it.exit_status.is_none()) else {
             return;
         };
-        let (parent, command) = (process.parent, process.command);
+        let Process { parent, parent_thread, command, .. } = *process;
         self.tear_down(pid);
         self.process(pid).exit_status = Some(status);
         if self.commands[command.0 as usize].pid == pid {
@@ -256,7 +267,7 @@ impl Kernel {
         if self.processes.get(&parent).is_none_or(|parent| parent.dispositions.reaps_children()) {
             self.processes.remove(&pid);
         }
-        self.signal_process(parent, libc::SIGCHLD, pid);
+        self.signal_process_through(parent, parent_thread, libc::SIGCHLD, pid);
     }
 
     /// Removes processes at once, without a word to anybody.

@@ -9,7 +9,7 @@ use super::machine::{pid_number, pid_on};
 use super::process::{Pid, ThreadState};
 use super::timer::SECOND;
 use crate::NodeId;
-use locklab_core::contract::Clock;
+use locklab_contract::contract::Clock;
 use std::collections::BTreeSet;
 use std::path::Path;
 

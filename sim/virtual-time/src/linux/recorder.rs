@@ -7,7 +7,7 @@ use super::abi::{
 use super::machine::pid_number;
 use super::process::Tid;
 use crate::{Call, NodeId, Time};
-use locklab_core::stable_hash::StableHasher;
+use locklab_contract::stable_hash::StableHasher;
 use std::hash::Hasher;
 
 /// Hashes every completed system call, and keeps them if asked to.
@@ -15,17 +15,21 @@ use std::hash::Hasher;
 pub(super) struct Recorder {
     hasher: StableHasher,
     pub(super) keeps_calls: bool,
+    pub(super) omits_data: bool,
     pub(super) calls: Vec<Call>,
 }
 
 impl Recorder {
     pub(super) fn record(
         &mut self,
-        (time, node, thread): (Time, NodeId, Tid),
+        time: Time,
+        node: NodeId,
+        thread: Tid,
         number: u64,
         result: i64,
         data: &[u8],
     ) {
+        let data = if self.omits_data { &[] } else { data };
         // Real directories gain files, such as saved findings, that a program lists but never opens.
         let hashed = if number == libc::SYS_getdents64 as u64 { result.min(1) } else { result };
         for word in [time.0, u64::from(thread) << 32 ^ number, hashed as u64] {
@@ -70,7 +74,7 @@ mod tests {
     fn only_the_size_of_a_directory_listing_is_left_out() {
         let hash = |call: i64, result| {
             let mut recorder = Recorder::default();
-            recorder.record((Time::ZERO, NodeId(0), 1), call as u64, result, &[]);
+            recorder.record(Time::ZERO, NodeId(0), 1, call as u64, result, &[]);
             recorder.hash()
         };
         assert_eq!(hash(libc::SYS_getdents64, 200), hash(libc::SYS_getdents64, 232));

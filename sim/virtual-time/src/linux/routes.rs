@@ -11,7 +11,7 @@ use libc::*;
 #[rustfmt::skip]
 const NATIVE: &[c_long] = &[
     SYS_brk, SYS_munmap, SYS_mremap, SYS_mprotect, SYS_madvise, SYS_mincore, SYS_arch_prctl,
-    SYS_getuid, SYS_geteuid, SYS_getgid, SYS_getegid, SYS_getresuid, SYS_getresgid, SYS_getgroups,
+    SYS_getuid, SYS_geteuid, SYS_getgid, SYS_getegid, SYS_getresuid, SYS_getresgid,
     SYS_umask, SYS_getrlimit, SYS_setrlimit, SYS_clock_getres, SYS_memfd_create,
     SYS_sched_get_priority_min, SYS_sched_get_priority_max,
 ];

@@ -9,7 +9,7 @@ use super::process::{Pid, Reply, Request, ThreadState, Tid};
 use super::signal::Delivery;
 use super::syscall::{Outcome, Stop};
 use crate::{Error, Event, ExitStatus, NodeId, Time};
-use locklab_core::contract::Clock;
+use locklab_contract::contract::Clock;
 use nix::unistd::Pid as RealId;
 
 /// How many emulated calls a thread may make in a row before it must yield.
@@ -166,7 +166,7 @@ impl<'a> Turn<'a> {
         channel.set(WALL_READ_LIMIT, self.kernel.nodes[self.node.0].wall_clock.left);
         let disk = &self.kernel.nodes[self.node.0].disk;
         channel.set(WATCHES_WRITES, (disk.is_watched || disk.is_stalled).into());
-        channel.set(PENDING_SIGNALS, self.kernel.pending_signals(self.tid));
+        channel.set(PENDING_SIGNALS, self.kernel.available_signals(self.tid));
         channel.set(NUMBER, self.request.number);
         let loan = self.offer_shortcuts();
         self.guest.running = Some(RealId::from_raw(self.kernel.thread(self.tid).real_tid as i32));
@@ -213,12 +213,7 @@ impl<'a> Turn<'a> {
         }
         for entry in (0..native_calls).map(|index| channel.get(NATIVE_LOG + index)) {
             let (number, errno) = (entry & 0xffff_ffff, (entry >> 32) as i64);
-            self.kernel.recorder.record(
-                (self.kernel.now, self.node, self.tid),
-                number,
-                -errno,
-                &[],
-            );
+            self.kernel.recorder.record(self.kernel.now, self.node, self.tid, number, -errno, &[]);
         }
         let reads = channel.take(CLOCK_READS).min(2 * BUDGET);
         self.kernel.nodes[self.node.0].clock_reads += reads;
@@ -247,12 +242,19 @@ impl<'a> Turn<'a> {
         if self.request.number != REQUEST_START {
             thread.signal_mask = channel.get(SIGNAL_MASK);
         }
+        self.kernel.redirect_signals(self.pid);
         Ok(())
     }
 
     fn record(&mut self, result: i64) {
-        let place = (self.kernel.now, self.node, self.tid);
-        self.kernel.recorder.record(place, self.request.number, result, &self.request.traced);
+        self.kernel.recorder.record(
+            self.kernel.now,
+            self.node,
+            self.tid,
+            self.request.number,
+            result,
+            &self.request.traced,
+        );
     }
 
     fn release_held_file(&mut self) {

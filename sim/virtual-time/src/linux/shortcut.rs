@@ -96,8 +96,14 @@ impl Turn<'_> {
         if written > 0 {
             let bytes = channel.get_bytes(LENT_OUTPUT, written as usize);
             let _ = kernel.tcp.write(loan.end, &bytes, kernel.now);
-            let place = (kernel.now, self.node, self.tid);
-            kernel.recorder.record(place, libc::SYS_sendto as u64, written as i64, &bytes);
+            kernel.recorder.record(
+                kernel.now,
+                self.node,
+                self.tid,
+                libc::SYS_sendto as u64,
+                written as i64,
+                &bytes,
+            );
         }
         Ok(())
     }

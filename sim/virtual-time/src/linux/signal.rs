@@ -2,6 +2,9 @@
 //!
 //! A signal stays pending in the host until a thread that does not block it returns from a system
 //! call. Only then is it raised for real, so handlers run at deterministic points.
+//!
+//! A signal for a process is meant for one thread, which is chosen as Linux's `complete_signal` does.
+//! Programs rely on that choice: only in the main thread does a signal wake Python's handler.
 
 use super::kernel::Kernel;
 use super::process::{Pid, Tid};
@@ -69,24 +72,68 @@ pub(super) enum Delivery {
 }
 
 impl Kernel {
+    /// Signals a process, and prefers its main thread.
     pub(super) fn signal_process(&mut self, pid: Pid, signal: i32, sender: Pid) {
+        self.signal_process_through(pid, pid, signal, sender);
+    }
+
+    /// Signals a process. The thread `preferred` gets the signal unless it blocks it or has ended.
+    pub(super) fn signal_process_through(
+        &mut self,
+        pid: Pid,
+        preferred: Tid,
+        signal: i32,
+        sender: Pid,
+    ) {
         if signal == SIGKILL {
             return self.exit_process(pid, ExitStatus::Signal(SIGKILL));
         }
-        let threads = self.threads_of(pid);
         let Some(process) = self.processes.get_mut(&pid) else { return };
+        let is_new = process.pending_signals & bit(signal) == 0;
         process.pending_signals |= bit(signal);
         process.last_signal_sender = sender;
         let node = process.node;
-        let accepts = |tid: &Tid| {
-            let thread = &self.threads[tid];
-            thread.request.signal_mask.unwrap_or(thread.signal_mask) & bit(signal) == 0
-        };
-        if let Some(tid) = threads.into_iter().find(accepts) {
-            self.interrupt(tid);
+        if is_new {
+            self.choose_thread(pid, preferred, signal);
         }
-        // Somebody may be waiting for it with `sigwait` or a signal descriptor.
+        // Somebody may be waiting for it with a signal descriptor.
         self.notify(node);
+    }
+
+    /// Whether a thread of this process exists, and waits for a signal or does not block it.
+    fn accepts(&self, pid: Pid, tid: Tid, signal: i32) -> bool {
+        self.threads.get(&tid).filter(|it| it.pid == pid).is_some_and(|thread| {
+            let mask = thread.request.signal_mask.unwrap_or(thread.signal_mask);
+            (!mask | thread.request.awaited_signals) & bit(signal) != 0
+        })
+    }
+
+    /// Chooses and wakes the thread for a pending signal of a process. If all threads block it, the
+    /// first that stops doing so gets it.
+    fn choose_thread(&mut self, pid: Pid, preferred: Tid, signal: i32) {
+        let (mut others, last) = (self.threads_of(pid), self.processes[&pid].last_substitute);
+        others.sort_by_key(|tid| *tid < last);
+        let chosen =
+            [preferred].into_iter().chain(others).find(|it| self.accepts(pid, *it, signal));
+        let process = self.process(pid);
+        process.signal_threads.remove(&signal);
+        let Some(tid) = chosen else { return };
+        process.signal_threads.insert(signal, tid);
+        if tid != preferred {
+            process.last_substitute = tid;
+        }
+        self.interrupt(tid);
+    }
+
+    /// Passes on the signals of a process whose chosen thread has since blocked them or ended.
+    pub(super) fn redirect_signals(&mut self, pid: Pid) {
+        for (signal, tid) in self.processes[&pid].signal_threads.clone() {
+            if self.processes[&pid].pending_signals & bit(signal) == 0 {
+                self.process(pid).signal_threads.remove(&signal);
+            } else if !self.accepts(pid, tid, signal) {
+                self.choose_thread(pid, tid, signal);
+            }
+        }
     }
 
     /// True if a process neither handles, ignores nor blocks a signal.
@@ -122,9 +169,22 @@ impl Kernel {
         thread.pending_signals | self.processes[&thread.pid].pending_signals
     }
 
+    /// The pending signals that are not meant for another thread. One that kills the process does so
+    /// through any thread, even if the chosen one waits for a stalled disk.
+    pub(super) fn available_signals(&self, tid: Tid) -> SignalSet {
+        let thread = &self.threads[&tid];
+        let process = &self.processes[&thread.pid];
+        let others = process.signal_threads.iter().filter(|(_, chosen)| **chosen != tid);
+        let taken = others.fold(0, |taken, (signal, chosen)| {
+            let awaited = self.threads.get(chosen).map_or(0, |it| it.request.awaited_signals);
+            taken | bit(*signal) & (process.dispositions.handled | awaited)
+        });
+        thread.pending_signals | process.pending_signals & !taken
+    }
+
     /// Returns the next signal that affects a thread under `mask`, and discards ignored ones.
     pub(super) fn next_signal(&mut self, tid: Tid, mask: SignalSet) -> Option<i32> {
-        if self.pending_signals(tid) & !mask == 0 {
+        if self.available_signals(tid) & !mask == 0 {
             return None;
         }
         let pid = self.thread(tid).pid;
@@ -136,7 +196,7 @@ impl Kernel {
         let discarded = (dispositions.without_effect() | unhandled) & !mask;
         self.process(pid).pending_signals &= !discarded;
         self.thread(tid).pending_signals &= !discarded;
-        lowest(self.pending_signals(tid) & !mask)
+        lowest(self.available_signals(tid) & !mask)
     }
 
     /// Removes a pending signal. Returns whether it was sent to the thread itself.

@@ -38,7 +38,7 @@ struct State {
 
 impl SpinWatch {
     /// Samples a thread that has made this many calls in the shim. Returns true if it will yield.
-    pub(super) fn check(&mut self, (pid, tid): (Pid, Pid), calls: u64, used: Duration) -> bool {
+    pub(super) fn check(&mut self, pid: Pid, tid: Pid, calls: u64, used: Duration) -> bool {
         if self.sample.as_ref().is_some_and(|(_, then)| used < *then + STANDSTILL) {
             return false;
         }

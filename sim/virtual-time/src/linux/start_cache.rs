@@ -14,8 +14,8 @@ use super::overlay::Layer;
 use super::timer::SECOND;
 use super::world::World;
 use crate::{Command, Error, NodeId, ProcessId, Time};
-use locklab_core::contract::Clock;
-use locklab_sim::chance::Chance;
+use locklab_contract::contract::Clock;
+use locklab_sim::rng::SimRng;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::rc::Rc;
@@ -58,7 +58,7 @@ pub(super) struct StartCache {
     /// The slots of the snapshot's own threads.
     reserved_slots: BTreeSet<u64>,
     /// Runs repeat their starts in cycles, on which evicting the oldest would never hit.
-    eviction: Chance,
+    eviction: SimRng,
 }
 
 fn slots(kernel: &Kernel) -> impl Iterator<Item = u64> {
@@ -77,7 +77,7 @@ fn memory(kernel: &Kernel) -> u64 {
 
 impl StartCache {
     pub(super) fn beside(snapshot: &Kernel) -> Self {
-        let eviction = Chance::new(0, &"eviction");
+        let eviction = SimRng::new(0, &"eviction");
         Self { starts: Vec::new(), reserved_slots: slots(snapshot).collect(), eviction }
     }
 
@@ -128,7 +128,7 @@ impl World {
         };
         kernel.power_on(node);
         let (mut isolated, mut cache) = (kernel.isolated(node, pid_base), cache.borrow_mut());
-        let key = self.key(&isolated, (node, pid_base), command);
+        let key = self.key(&isolated, node, pid_base, command);
         let start = match cache.take(&key, &self.kernel) {
             Some(start) => start,
             None => {
@@ -152,7 +152,7 @@ impl World {
         self.spawn(node, command).inspect(|process| self.close_stdin(*process))
     }
 
-    fn key(&self, isolated: &Kernel, (node, pid_base): (NodeId, u32), command: &Command) -> Key {
+    fn key(&self, isolated: &Kernel, node: NodeId, pid_base: u32, command: &Command) -> Key {
         let (time, overlay) = (isolated.now, &isolated.overlay);
         let readings = |clock| {
             [time.0, time.0 + SECOND].map(|at| isolated.read_clock_at(node, clock, Time(at)))

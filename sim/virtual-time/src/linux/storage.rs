@@ -51,7 +51,6 @@ impl World {
     /// # Errors
     ///
     /// If nodes share the path, or a directory above it is a link.
-    #[doc(hidden)]
     pub fn replace_path(&mut self, node: NodeId, path: &Path) -> Result<PathBuf, Error> {
         let mut replace = || {
             // Through a link, this would remove real files.
@@ -74,7 +73,6 @@ impl World {
 
     /// Follows the links in a path, as a node sees them. The path need not exist, and a loop
     /// leads to an empty one.
-    #[doc(hidden)]
     pub fn resolve(&self, node: NodeId, path: &Path) -> PathBuf {
         let path = std::path::absolute(path).unwrap_or_default();
         let mut rest = Vec::from_iter(path.iter().rev().map(OsStr::to_owned));
@@ -95,7 +93,6 @@ impl World {
     }
 
     /// Lets the [user](crate::Command::user) of a node's later commands use files as root does.
-    #[doc(hidden)]
     pub fn ignore_permissions(&mut self, node: NodeId) {
         self.kernel.overlay.without_permissions.insert(node);
     }

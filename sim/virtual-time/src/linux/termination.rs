@@ -4,19 +4,13 @@ use super::process::{INIT, Pid, Process};
 use super::signal::bit;
 use super::world::World;
 use crate::{ProcessId, Recipients};
-use libc::{SIGKILL, SIGTERM};
+use libc::SIGKILL;
 
 const SHELLS: [&str; 4] = ["sh", "bash", "dash", "zsh"];
 
 impl World {
-    /// Sends `SIGTERM` to a command's first process. If that is a shell without a handler, the programs
-    /// that it has started get the signal too, so that a command line behaves like the program in it.
-    pub fn terminate(&mut self, process: ProcessId) {
-        self.stop(process, SIGTERM, Recipients::ThroughShells);
-    }
-
-    /// Like [`terminate`](Self::terminate), with any signal from 1 to 64.
-    #[doc(hidden)]
+    /// Sends a signal from 1 to 64 to a command. With [`Recipients::ThroughShells`], a shell without a
+    /// handler passes it to the programs that it has started.
     pub fn stop(&mut self, process: ProcessId, signal: i32, recipients: Recipients) {
         if signal == SIGKILL {
             return self.kill(process);
@@ -28,13 +22,7 @@ impl World {
         }
     }
 
-    /// Whether [`terminate`](Self::terminate) would differ from [`kill`](Self::kill).
-    pub fn survives_termination(&self, process: ProcessId) -> bool {
-        self.survives(process, SIGTERM, Recipients::ThroughShells)
-    }
-
     /// Whether [`stop`](Self::stop) would differ from [`kill`](Self::kill).
-    #[doc(hidden)]
     pub fn survives(&self, process: ProcessId, signal: i32, recipients: Recipients) -> bool {
         let survives = |pid| recipients == Recipients::Init || !self.kernel.dies_of(pid, signal);
         signal != SIGKILL && self.recipients(process, signal, recipients).into_iter().any(survives)

@@ -5,7 +5,7 @@ use super::file::FileKind;
 use super::kernel::{Kernel, Node, Task};
 use super::process::INIT;
 use crate::{Clocks, NodeId, Time};
-use locklab_core::contract::{Clock, Reading};
+use locklab_contract::contract::{Clock, Reading};
 
 pub(super) const SECOND: u64 = 1_000_000_000;
 

@@ -37,6 +37,8 @@ pub(super) struct Datagram {
     pub(super) to: NodeId,
     pub(super) destination: SocketAddrV4,
     pub(super) message: Message,
+    /// Whether it is the ICMP message that says that nothing listens on the sender's port.
+    pub(super) is_refusal: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -68,22 +70,28 @@ impl Kernel {
         }
     }
 
-    /// Delivers a datagram. If no socket takes it, a connected sender gets `ECONNREFUSED`.
+    /// Delivers a datagram. If no socket takes it, a refusal travels back, which gives a connected
+    /// sender `ECONNREFUSED`.
     pub(super) fn receive_datagram(&mut self, datagram: Datagram) {
-        let Datagram { from, to, destination, message } = datagram;
+        let Datagram { from, to, destination, message, is_refusal } = datagram;
         if self.tcp.powered_off.contains(&to) {
             return;
         }
         let sender = message.sender;
         let accepts = |peer: Option<_>| peer.is_none_or(|peer| peer == sender);
-        if let Some(socket) = self.change_udp_socket(to, destination, accepts) {
+        if is_refusal {
+            if let Some(socket) = self.change_udp_socket(to, destination, |it| it == Some(sender)) {
+                socket.error = Some(ECONNREFUSED);
+            }
+        } else if let Some(socket) = self.change_udp_socket(to, destination, accepts) {
             if socket.unread.len() < MAX_UNREAD {
                 socket.unread.push_back(message);
             }
-        } else if let Some(socket) =
-            self.change_udp_socket(from, sender, |peer| peer == Some(destination))
-        {
-            socket.error = Some(ECONNREFUSED);
+        } else {
+            let message = Message { sender: destination, bytes: Vec::new() };
+            let refusal =
+                Datagram { from: to, to: from, destination: sender, message, is_refusal: true };
+            self.udp.outgoing.push_back(refusal);
         }
     }
 

@@ -14,9 +14,9 @@ use super::scheduler::Turn;
 use super::start_cache::StartCache;
 use super::syscall::Outcome;
 use crate::{Call, Clocks, Command, Config, Error, Event, Network, NodeId, ProcessId, Time};
-use locklab_core::contract::Clock;
-use locklab_core::time::nanos;
-use locklab_sim::chance::Chance;
+use locklab_contract::contract::Clock;
+use locklab_contract::time::nanos;
+use locklab_sim::rng::SimRng;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -99,7 +99,6 @@ impl World {
     }
 
     /// Sets what errors call a node. It has no effect on the run.
-    #[doc(hidden)]
     pub fn set_label(&mut self, node: NodeId, label: &str) {
         self.kernel.nodes[node.0].machine.label = label.to_owned();
     }
@@ -133,7 +132,7 @@ impl World {
         };
         let program =
             find_program(command, |path| self.node_path(file_node, self.resolve(file_node, path)))
-                .map_err(failed)?;
+                .map_err(|why| failed(why.to_string()))?;
         let slot = self.kernel.free_slot().ok_or_else(|| failed("too many threads".to_owned()))?;
         let directory = self.node_path(file_node, working_directory(command));
         let ignores_permissions = self.kernel.overlay.without_permissions.contains(&node);
@@ -274,8 +273,8 @@ impl World {
         self.kernel.tcp.power_off(node);
         self.crash(node);
         let (now, lost) = (self.kernel.now, &mut self.kernel.nodes[node.0]);
-        let mut chance = Chance::new(self.kernel.config.seed, &("power loss", &lost.name, now.0));
-        let undone = lost.disk.lose_power(now, &mut chance);
+        let mut rng = SimRng::new(self.kernel.config.seed, &("power loss", &lost.name, now.0));
+        let undone = lost.disk.lose_power(now, &mut rng);
         let undone = undone.and(self.kernel.overlay.forget_memory(&self.directory, node));
         self.deferred_error = undone.map_err(Error::io("drop unsynced writes")).err();
     }

@@ -71,3 +71,24 @@ fn a_killed_host_leaves_no_process_and_the_next_removes_its_files() {
     assert!(survivor.wait().unwrap().success());
     assert_eq!(directories(), 0);
 }
+
+#[test]
+#[ignore = "needs root; .ci/steps/virtual-time-engine.sh runs it"]
+fn a_real_user_cannot_enter_a_world_whose_guests_run_as_that_user() {
+    use std::os::unix::process::CommandExt;
+    const NOBODY: u32 = 65534;
+    let (mut lab, node, _) = lab_with(&shell("echo words > /virtual/file"));
+    lab.text(1.0);
+    let as_user = locklab_virtual_time::Command {
+        user: Some((NOBODY, NOBODY)),
+        ..shell("cat /virtual/file; id -G")
+    };
+    lab.world.spawn(node, &as_user).unwrap();
+    assert_eq!(lab.text(2.0), "words\n65534\n");
+    let dropping = "setpriv --reuid 1 --regid 1 --groups 7 sh -c 'cat /virtual/file; id -G'";
+    assert_eq!(lab.sh(node, dropping), "words\n1 7\n");
+
+    let mut outsider = Command::new("cat");
+    outsider.arg(lab.world.host_path("/virtual/file")).uid(NOBODY).gid(NOBODY);
+    assert_eq!(outsider.output().unwrap().stdout, b"");
+}

@@ -1,7 +1,7 @@
 //! Virtual clocks and their faults.
 
 use crate::support::{guest, lab_with, seconds};
-use locklab_sim::text::SignedDuration;
+use locklab_contract::text::SignedDuration;
 use locklab_virtual_time::{Event, Packet};
 use std::time::Duration;
 

@@ -30,7 +30,8 @@ cases!(
     datagrams,
     interfaces,
     epoll,
-    signals
+    signals,
+    signal_threads
 );
 
 #[test]

@@ -1,7 +1,7 @@
 //! Snapshots and their forks.
 
 use crate::support::{Lab, guest, lab_with, seeded, shell};
-use locklab_sim::chance::Chance;
+use locklab_sim::rng::SimRng;
 use locklab_virtual_time::{Error, NodeId};
 use nix::sys::statfs::{TMPFS_MAGIC, statfs};
 use std::os::unix::fs::MetadataExt;
@@ -32,10 +32,10 @@ fn assert_forks_count_alone(command: &str) {
 /// hash must not depend on the forks before it, or a finding would not replay alone.
 #[test]
 fn a_fork_at_any_time_continues_the_run_and_replays_alone() {
-    let mut chance = Chance::new(1, &"fork");
+    let mut rng = SimRng::new(1, &"fork");
     for seed in 0..8 {
-        let steps = [(); 3].map(|()| format!("sleep={} send read", chance.below(3))).join(" ");
-        let fork_at = 1.0005 + chance.below(4000) as f64 / 1000.0;
+        let steps = [(); 3].map(|()| format!("sleep={} send read", rng.below(3))).join(" ");
+        let fork_at = 1.0005 + rng.below(4000) as f64 / 1000.0;
         let begin = || {
             let mut lab = Lab::new(seeded(seed));
             lab.start("server", &guest("network echo 7000"));

@@ -15,6 +15,8 @@ pub(crate) enum Step {
     Client(&'static str, &'static str),
     /// This many seconds pass, or more.
     Wait(f64),
+    /// A closed socket's time for retransmissions passes one and a half times. Real hosts shorten it.
+    Outlast,
     Partition,
     Heal,
     Crash,
@@ -56,6 +58,7 @@ impl VirtualHosts {
                     assert_eq!(self.next_line(), expected, "{command} in virtual time");
                 }
                 Wait(seconds) => assert_eq!(self.wait(seconds), ""),
+                Outlast => assert_eq!(self.wait(1.5 * 102.2), ""),
                 Partition => self.lab.cuts = vec![(CLIENT, SERVER), (SERVER, CLIENT)],
                 Heal => self.lab.cuts.clear(),
                 Crash => self.lab.world.crash(SERVER),
@@ -114,6 +117,37 @@ const POWER_LOSS: &[Step] = &[
     Client("read", "Connection reset by peer"),
 ];
 
+/// The server reads from one connection at a time, so it ignores a new one while the old one is open.
+const STILL_OPEN: [Step; 3] = [
+    Client("connect 10.1.0.1 7000", "connected"),
+    Client("send", "sent"),
+    Client("poll", "silent"),
+];
+
+const LATE_CLOSE: &[Step] =
+    &[Partition, Client("close", "closed"), Heal, CONNECT[0], CONNECT[1], CONNECT[2]];
+
+const LOST_CLOSE: &[Step] = &[
+    Partition,
+    Client("close", "closed"),
+    Outlast,
+    Heal,
+    Outlast,
+    STILL_OPEN[0],
+    STILL_OPEN[1],
+    STILL_OPEN[2],
+];
+
+const LOST_RESET: &[Step] = &[
+    Partition,
+    Client("keep-alive", "set"),
+    Client("read", "Connection timed out"),
+    Heal,
+    STILL_OPEN[0],
+    STILL_OPEN[1],
+    STILL_OPEN[2],
+];
+
 fn on_a_new_connection(steps: &[Step]) {
     VirtualHosts::new().perform(&[&CONNECT, steps].concat());
 }
@@ -139,9 +173,14 @@ fn a_power_loss_is_noticed_only_by_sending_after_the_boot() {
 }
 
 #[test]
+fn a_long_partition_loses_the_end_of_a_connection() {
+    [LATE_CLOSE, LOST_CLOSE, LOST_RESET].into_iter().for_each(on_a_new_connection);
+}
+
+#[test]
 #[ignore = "needs root; .ci/steps/virtual-time-engine.sh runs it"]
 fn a_real_network_behaves_the_same() {
-    for steps in [ADDRESSES, PARTITION, CRASH, POWER_LOSS] {
+    for steps in [ADDRESSES, PARTITION, CRASH, POWER_LOSS, LATE_CLOSE, LOST_CLOSE, LOST_RESET] {
         let mut hosts = RealHosts::new();
         CONNECT.iter().chain(steps).for_each(|step| hosts.perform(*step));
     }

@@ -35,7 +35,9 @@ struct Host(Process);
 
 impl Host {
     fn new() -> Option<Self> {
-        let script = "ip link set lo up && ip link add type veth && echo up && exec cat";
+        // The setting belongs to the new namespace. Two retries take 1.4 s.
+        let script = "echo 2 > /proc/sys/net/ipv4/tcp_orphan_retries && ip link set lo up \
+                      && ip link add type veth && echo up && exec cat";
         let mut command = Command::new("unshare");
         command.args(["--net", "sh", "-c", script]).stderr(Stdio::null());
         let mut process = Process::start(&mut command)?;
@@ -99,6 +101,7 @@ impl RealHosts {
                 assert_eq!(self.client.next_line(), expected, "{command} on real hosts");
             }
             Step::Wait(seconds) => std::thread::sleep(Duration::from_secs_f64(seconds)),
+            Step::Outlast => self.perform(Step::Wait(1.5 * 1.4)),
             // A host without an address drops what arrives, and can send nothing.
             Step::Partition => self.server_host.ip("-4 address flush dev eth0"),
             Step::Heal => self.server_host.configure(SERVER, CLIENT),

@@ -1,7 +1,7 @@
 //! TCP under faults.
 
 use crate::support::{Lab, guest, seconds, seeded};
-use locklab_sim::chance::Chance;
+use locklab_sim::rng::SimRng;
 use locklab_virtual_time::{Config, Event, NodeId, Packet, PacketKind};
 use std::time::Duration;
 
@@ -94,14 +94,26 @@ fn timeouts_end_a_partitioned_connection() {
 }
 
 #[test]
-fn only_a_timeout_without_a_reset_abandons_a_connection() {
-    for (steps, expected) in
-        [("sleep=2 send read", 1), ("user-timeout=5 sleep=2 send read", 1), ("keep-alive read", 0)]
-    {
+fn a_connection_is_abandoned_when_its_peer_is_not_told_of_its_end() {
+    const ONE_WAY: &[(NodeId, NodeId)] = &[(SERVER, CLIENT)];
+    for (steps, cuts, expected) in [
+        ("sleep=2 send read", &PARTITION[..], "926.6"),
+        ("user-timeout=5 sleep=2 send read", &PARTITION, "7.0"),
+        ("keep-alive read", &PARTITION, "16.0"),
+        ("keep-alive read", ONE_WAY, ""),
+        // The client exits, and so closes its socket.
+        ("sleep=2", &PARTITION, "104.2"),
+        ("sleep=2", ONE_WAY, ""),
+        ("user-timeout=200 sleep=2", &PARTITION, "202.0"),
+        ("sleep=2 send sleep=150", &PARTITION, "206.6"),
+        ("send sleep=2", &PARTITION, "2.0"),
+    ] {
         let mut lab = connected(steps);
-        lab.cuts = PARTITION.into();
+        lab.cuts = cuts.into();
         lab.text(2000.0);
-        assert_eq!(lab.world.abandoned_connections(CLIENT, SERVER).len(), expected, "{steps}");
+        let abandoned = lab.world.abandoned_connections(CLIENT, SERVER);
+        let times = abandoned.iter().map(|(_, at)| format!("{:.1}", at.0 as f64 / 1e9));
+        assert_eq!(String::from_iter(times), expected, "{steps}");
         assert_eq!(lab.world.abandoned_connections(SERVER, CLIENT), [], "{steps}");
     }
 }
@@ -155,9 +167,9 @@ fn a_reset_tells_only_one_end() {
 fn a_large_transfer_survives_loss_and_reordering() {
     let mut lab = with_server();
     lab.start("client", &guest("network bulk 7000"));
-    let mut chance = Chance::new(1, &"network");
+    let mut rng = SimRng::new(1, &"network");
     let mut network =
-        |_: Packet| (!chance.percent(10)).then(|| Duration::from_micros(chance.below(50_000)));
+        |_: Packet| (!rng.percent(10)).then(|| Duration::from_micros(rng.below(50_000)));
     let mut output = Vec::new();
     while let Some(event) = lab.world.run_until(seconds(500.0), &mut network).unwrap() {
         if let Event::Stdout { bytes, .. } = event {
@@ -206,4 +218,14 @@ fn datagrams_are_lost_in_a_partition_and_not_repeated() {
     let mut lines: Vec<_> = text.lines().collect();
     lines.sort_unstable();
     assert_eq!(lines, ["7001 got 1", "7001 got 2", "7001 got 3", "7002 got 1", "7002 got 3"]);
+}
+
+#[test]
+fn the_refusal_of_a_datagram_does_not_cross_a_partition() {
+    for (cuts, expected) in [(vec![], "read: Connection refused\n"), (vec![(SERVER, CLIENT)], "")] {
+        let mut lab = with_server();
+        lab.cuts = cuts;
+        lab.start("client", &guest(&format!("network knock {}", SERVER.address())));
+        assert_eq!(lab.text(5.0), expected);
+    }
 }

@@ -276,6 +276,65 @@ static void signals(char **) {
     SHOW(sigprocmask(SIG_UNBLOCK, &alarm_only, NULL) + handled);
 }
 
+static _Thread_local const char *thread_name = "main";
+static const char *_Atomic taker;
+
+static void note_taker(int) { taker = thread_name; }
+
+static sigset_t only(int signal) {
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, signal);
+    return set;
+}
+
+static void mask(int how, int signal) { pthread_sigmask(how, (sigset_t[]){only(signal)}, NULL); }
+
+static void show_taker(const char *what) {
+    while (!taker) settle();
+    printf("%s: %s\n", what, taker);
+    taker = NULL;
+}
+
+static void *keep_busy(void *name) {
+    for (thread_name = name;;) usleep(100), getppid();
+    return NULL;
+}
+
+static void *await_hangup(void *) {
+    sigwaitinfo((sigset_t[]){only(SIGHUP)}, NULL);
+    for (taker = "waiter";;) pause();
+    return NULL;
+}
+
+/* Sends signals to the process, while its main thread waits. */
+static void *send_signals(void *) {
+    thread_name = "sender";
+    for (int i = 0; i < 4; i++) settle(), kill(getpid(), SIGTERM), show_taker("kill");
+    setitimer(ITIMER_REAL, &(struct itimerval){.it_value = {.tv_usec = 30000}}, NULL);
+    show_taker("timer");
+    for (int i = 0; i < 4; i++) {
+        if (!fork()) settle(), _exit(0);
+        show_taker("child");
+    }
+    kill(getpid(), SIGHUP), show_taker("awaited");
+    for (int i = 0; i < 4; i++) settle(), kill(getpid(), SIGUSR1), show_taker("blocked in main");
+    return NULL;
+}
+
+static void signal_threads(char **) {
+    pthread_t thread;
+    for (int *it = (int[]){SIGTERM, SIGALRM, SIGCHLD, SIGUSR1, SIGHUP, 0}; *it; it++) signal(*it, note_taker);
+    mask(SIG_BLOCK, SIGHUP), mask(SIG_BLOCK, SIGUSR1);
+    pthread_create(&thread, NULL, await_hangup, NULL);
+    mask(SIG_UNBLOCK, SIGHUP), mask(SIG_UNBLOCK, SIGUSR1);
+    pthread_create(&thread, NULL, keep_busy, "first");
+    pthread_create(&thread, NULL, keep_busy, "second");
+    pthread_create(&thread, NULL, send_signals, NULL);
+    mask(SIG_BLOCK, SIGHUP), mask(SIG_BLOCK, SIGUSR1);
+    pthread_join(thread, NULL);
+}
+
 static int status_of(int child) {
     int status;
     return waitpid(child, &status, 0) == child ? status : -1;
@@ -313,6 +372,7 @@ int main(int, char **argv) {
     RUN_CASE(interfaces);
     RUN_CASE(epoll);
     RUN_CASE(signals);
+    RUN_CASE(signal_threads);
     RUN_CASE(processes);
     return 2;
 }

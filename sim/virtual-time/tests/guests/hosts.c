@@ -49,6 +49,14 @@ static void obey(char **) {
         } else if (!strcmp(line, "send\n")) {
             sent = now(CLOCK_MONOTONIC);
             puts(send(fd, "?", 1, MSG_NOSIGNAL) < 0 ? strerror(errno) : "sent");
+        } else if (!strcmp(line, "close\n")) {
+            close(fd), fd = -1;
+            puts("closed");
+        } else if (!strcmp(line, "keep-alive\n")) {
+            set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+            for (int *it = (int[]){TCP_KEEPIDLE, TCP_KEEPINTVL, TCP_KEEPCNT, 0}; *it; it++)
+                set_option(fd, IPPROTO_TCP, *it, 1);
+            puts("set");
         } else if (!strcmp(line, "poll\n")) {
             puts(poll(&(struct pollfd){fd, POLLIN, 0}, 1, 200) ? "readable" : "silent");
         } else {

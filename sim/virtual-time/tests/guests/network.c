@@ -70,7 +70,17 @@ static void datagrams(char **args) {
     }
 }
 
+/* knock ADDRESS: sends a datagram to a port on which nothing listens. */
+static void knock(char **args) {
+    struct sockaddr_in peer = loopback(9);
+    int fd = socket(AF_INET, SOCK_DGRAM, 0);
+    peer.sin_addr.s_addr = inet_addr(args[0]);
+    if (connect(fd, (void *)&peer, sizeof peer) || write(fd, "?", 1) < 0) abort();
+    show("read", read(fd, &peer, 1));
+}
+
 int main(int, char **argv) {
+    RUN_CASE(knock);
     RUN_CASE(datagrams);
     RUN_CASE(echo);
     RUN_CASE(client);

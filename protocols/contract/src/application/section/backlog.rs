@@ -56,7 +56,7 @@ impl Application {
         if let Arrivals::Scheduled(interval) = self.workload.arrivals {
             return self.on_wall_clock_reading(now, interval, out);
         }
-        let most = self.workload.sections;
+        let max = self.workload.sections;
         let Some(backlog) = &mut self.backlog else { return };
         match backlog.next {
             Some(next) if now < next => {
@@ -72,7 +72,7 @@ impl Application {
             None => backlog.next = Some(now),
         }
         let is_first = backlog.arrived == 0;
-        if most.is_some_and(|most| backlog.arrived >= most) {
+        if max.is_some_and(|max| backlog.arrived >= max) {
             self.begin_next(out);
             return;
         }

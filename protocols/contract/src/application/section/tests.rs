@@ -4,6 +4,8 @@ mod arrivals;
 
 use super::*;
 use crate::contract::{Completion, Effect, Event, TimerExpiry};
+use crate::id::NodeId;
+use crate::storage::{StorageOperation, StorageReply};
 use std::time::Duration;
 
 const OWNER: Owner = Owner { client: ClientId(1), incarnation: Incarnation(1) };
@@ -87,7 +89,7 @@ impl Harness {
 
     fn hear(&mut self, event: LockEvent) -> String {
         let mut out = AppOutput::default();
-        self.0.hear(event, &mut out);
+        self.0.on_lock_event(event, &mut out);
         words(out)
     }
 
@@ -264,11 +266,11 @@ fn a_client_that_reacts_late_to_a_loss_writes_if_it_finishes_first() {
     };
     let mut heeds = works_on();
     let ends = "Repeat is stopped, Worked is stopped, Heeds is stopped, stops without 1";
-    assert_eq!(heeds.step(Input::Fired(AppTimer::Heeds)), ends);
+    assert_eq!(heeds.step(Input::Fired(AppTimer::StopsWork)), ends);
     let mut writes = works_on();
     assert_eq!(writes.step(WORKED), "Write is armed", "it checks nothing");
     assert_eq!(writes.step(WRITE), "#2 write 1 on 3 with 5, Repeat is armed");
-    assert_eq!(writes.step(Input::Fired(AppTimer::Heeds)), "", "the write is on its way");
+    assert_eq!(writes.step(Input::Fired(AppTimer::StopsWork)), "", "the write is on its way");
     assert_eq!(
         writes.told(2, StorageReply::Written(Version(4))),
         format!("Repeat is stopped, 1 has version 4, {ends}")

@@ -221,6 +221,10 @@ impl Node for ErasedNode {
     fn has_broken_a_rule(&self) -> bool {
         self.rules.broken().is_some()
     }
+
+    fn stop_checking_rules(&mut self) {
+        self.rules = RuleCheck::Off;
+    }
 }
 
 impl PartialEq for ErasedNode {

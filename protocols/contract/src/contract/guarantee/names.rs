@@ -197,7 +197,7 @@ mod tests {
         let letters = BTreeSet::from(Guarantee::ALL.map(Guarantee::letter));
         assert_eq!(letters.len(), Guarantee::ALL.len());
         for guarantee in Guarantee::ALL {
-            let fits = |text: &str, most| text.lines().all(|line| line.len() <= most);
+            let fits = |text: &str, max| text.lines().all(|line| line.len() <= max);
             assert!(fits(guarantee.heading(), 8), "{guarantee}");
         }
     }

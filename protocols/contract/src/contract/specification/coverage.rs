@@ -5,7 +5,8 @@
 
 use std::fmt;
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
 /// One way in which a rule can hold.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -4,7 +4,8 @@
 mod tests;
 
 use super::coverage::{Case, Coverage};
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
 /// The value of a term. A member of a declared sort is a number that identifies it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -96,7 +97,7 @@ impl Formulas {
     }
 
     /// Returns the name of the first rule that is false.
-    pub fn broken_rule(&self, abstraction: &dyn Abstraction) -> Option<&'static str> {
+    pub(crate) fn broken_rule(&self, abstraction: &dyn Abstraction) -> Option<&'static str> {
         self.first_false(Evaluator::new(self, abstraction, &[]))
     }
 

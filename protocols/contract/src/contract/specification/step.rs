@@ -9,7 +9,6 @@ const WRITE_RULE: &str = "a server writes every change of its persistent state";
 
 /// One step of a node.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Step<'a, N: Node> {
     /// The state before the step.
     pub before: &'a N,
@@ -24,7 +23,6 @@ pub struct Step<'a, N: Node> {
 
 /// The effects of a step from one write up to the next. A crash can end a step after any part.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Part<'a, N: Node> {
     /// Whether it begins the step.
     pub is_first: bool,

@@ -97,6 +97,6 @@ fn an_out_of_range_value_is_rejected_with_its_key() {
     for (values, why) in refused {
         let values = table(values);
         let key = values.keys().next().expect("one").clone();
-        assert_eq!(configured(&usual(), &values), Err((key, why.to_owned())));
+        assert_eq!(configured(&usual(), &values), Err(InvalidSetting::new(&key, why)));
     }
 }

@@ -1,8 +1,8 @@
 //! Runs made by hand, and the goals that they reach.
 
 use super::*;
-use crate::contract::Completion;
-use crate::id::{Owner, Token};
+use locklab_contract::contract::Completion;
+use locklab_contract::id::{Owner, Token};
 
 fn client(number: u32, event: impl Into<Event>) -> Observation {
     Observation { node: NodeId::Client(ClientId(number)), event: event.into() }

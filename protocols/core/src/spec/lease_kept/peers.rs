@@ -4,8 +4,8 @@
 //! dead. The loss is only visible in the table of the peer that manages the lock.
 
 use super::{RunState, why_too_early};
-use crate::contract::Mode;
-use crate::id::{ClientId, LockId, Owner};
+use locklab_contract::contract::Mode;
+use locklab_contract::id::{ClientId, LockId, Owner};
 
 /// Returns the violation if a peer omits a client that holds the lock, and lists an owner whose mode
 /// conflicts with that hold.

@@ -2,8 +2,8 @@
 
 use super::super::testing::{History, is_idle};
 use super::*;
-use crate::contract::{Mode, Sharing};
-use crate::id::{Incarnation, ServerId};
+use locklab_contract::contract::{Mode, Sharing};
+use locklab_contract::id::{Incarnation, ServerId};
 
 fn renewing() -> LeaseKept {
     LeaseKept::with_renewals(true)
@@ -27,8 +27,8 @@ fn a_lease_that_ends_early_breaks_it_whichever_node_was_in_trouble() {
     let history = holds().at(3000).pauses(1).at(9000).expired(1, 1).owners(1, []);
     let reason = "9.000 s: the servers revoked L1 from c1 at 9.000 s, although the lease, with any renewals, \
                   should have lasted until at least 10.000 s";
-    assert_eq!(history.break_of(renewing()), reason);
-    assert_eq!(history.break_of(plain()), reason);
+    assert_eq!(history.violation_of(renewing()), reason);
+    assert_eq!(history.violation_of(plain()), reason);
 }
 
 /// Of the leases of several servers, the one of the server where the account changed counts.
@@ -75,14 +75,14 @@ fn a_fault_excuses_a_loss_before_the_first_report_of_a_lease() {
         server(paused.at(4000), HostEvent::Resumed).at(at).lost(1, 1)
     };
     assert!(!lost_at(8000).judge(configured()).is_broken());
-    assert!(lost_at(9500).break_of(configured()).ends_with("renewing its 10s lease"));
+    assert!(lost_at(9500).violation_of(configured()).ends_with("renewing its 10s lease"));
 }
 
 #[test]
 fn a_lock_that_renews_must_not_run_out_under_an_owner_left_alone() {
     let history = holds().at(10_000).expired(1, 1).owners(1, []);
     assert_eq!(
-        history.break_of(renewing()),
+        history.violation_of(renewing()),
         "10.000 s: the servers revoked L1 from c1 at 10.000 s, although nothing prevented it from \
          renewing its 10s lease"
     );
@@ -94,12 +94,12 @@ fn trouble_in_the_last_half_of_the_lease_excuses_and_earlier_trouble_does_not() 
     let troubled = |from, to| {
         holds()
             .at(from)
-            .host(ClientId(1), HostEvent::Afflicted)
-            .host(ClientId(1), HostEvent::Afflicted)
+            .host(ClientId(1), HostEvent::FaultStarted)
+            .host(ClientId(1), HostEvent::FaultStarted)
             .at(from + 1)
-            .host(ClientId(1), HostEvent::Relieved)
+            .host(ClientId(1), HostEvent::FaultEnded)
             .at(to)
-            .host(ClientId(1), HostEvent::Relieved)
+            .host(ClientId(1), HostEvent::FaultEnded)
             .at(10_000)
             .owners(1, [])
     };
@@ -122,7 +122,7 @@ fn the_trouble_of_others_does_not_excuse_a_drop() {
 fn an_expiry_after_a_server_outage_is_not_blamed_on_the_client() {
     let down = server(holds().at(1000), HostEvent::Crashed).at(12_000);
     let restarted = server(down, HostEvent::Started(Incarnation(2)));
-    let reason = restarted.expired(1, 1).owners(1, []).break_of(renewing());
+    let reason = restarted.expired(1, 1).owners(1, []).violation_of(renewing());
     assert!(reason.ends_with("no recent fault had affected c1"), "{reason}");
 }
 
@@ -135,7 +135,7 @@ fn a_lock_without_end_is_never_taken_away() {
         .pauses(1)
         .at(90_000)
         .owners(1, []);
-    let reason = history.break_of(plain());
+    let reason = history.violation_of(plain());
     assert!(reason.ends_with("the grant had no expiry time and had not been released"), "{reason}");
 }
 
@@ -161,7 +161,7 @@ fn one_of_two_holds_given_back_is_still_robbed() {
 fn a_lock_that_renews_must_not_give_up_for_nothing() {
     let history = holds().at(9500).lost(1, 1);
     assert_eq!(
-        history.break_of(renewing()),
+        history.violation_of(renewing()),
         "9.500 s: c1 lost L1 at 9.500 s, although no fault prevented it from renewing its 10s \
          lease"
     );
@@ -240,13 +240,13 @@ fn a_server_that_forgets_its_leases_breaks_it() {
     };
     let other = forgets().at(4000).owners(1, [2]);
     assert_eq!(
-        other.break_of(plain()),
+        other.violation_of(plain()),
         "4.000 s: a server failure at 2.000 s erased c1's grant of L1, although the lease, with any \
          renewals, should have lasted until at least 10.000 s; c2 became the owner at 4.000 s"
     );
-    let told = forgets().at(4500).lost(1, 1).break_of(plain());
+    let told = forgets().at(4500).lost(1, 1).violation_of(plain());
     assert!(told.starts_with("4.500 s: ") && told.contains("lost the lock at 4.500 s"), "{told}");
-    let settled = forgets().at(9000).break_of(plain());
+    let settled = forgets().at(9000).violation_of(plain());
     assert!(settled.starts_with("8.000 s: "), "{settled}");
     assert!(settled.ends_with("a grant was still missing at 8.000 s"), "{settled}");
     assert_eq!(forgets().at(7999).judge(plain()), Verdict::Held);
@@ -265,7 +265,7 @@ fn the_first_break_counts_even_if_it_is_found_last() {
     let down = server(both.at(2000), HostEvent::Crashed).owners(1, []).owners(2, []);
     let up = server(down.at(3000), HostEvent::Started(Incarnation(2)));
     let other = up.at(9000).owners(2, [3]);
-    let first = other.break_of(plain());
+    let first = other.violation_of(plain());
     assert!(first.starts_with("8.000 s: ") && first.contains("erased c1's grant of L1"), "{first}");
 }
 
@@ -287,10 +287,12 @@ fn what_ends_with_the_lease_is_not_taken_by_a_server_that_is_down() {
 #[test]
 fn a_lease_counts_from_its_request_and_not_from_the_start_of_a_fault() {
     let stalled = |handled| {
-        let stalled =
-            server(History::new(), HostEvent::Afflicted).acquires(1, 1).at(handled).handles(1, 0);
+        let stalled = server(History::new(), HostEvent::FaultStarted)
+            .acquires(1, 1)
+            .at(handled)
+            .handles(1, 0);
         let reported = stalled.at(3000).leased(1, 1, 10_000).owners(1, [1]);
-        let relieved = server(reported.granted(1, 1, None), HostEvent::Relieved);
+        let relieved = server(reported.granted(1, 1, None), HostEvent::FaultEnded);
         relieved.at(11_000).expired(1, 1).owners(1, []).judge(plain())
     };
     assert_eq!(stalled(1000), Verdict::Held);
@@ -321,7 +323,7 @@ fn of_a_lease_that_ran_before_its_grant_only_a_part_is_owed() {
     };
     assert!(is_broken(History::new(), 3000));
     assert!(!is_broken(History::new(), 3500));
-    assert!(!is_broken(History::new().host(ClientId(1), HostEvent::Afflicted), 200));
+    assert!(!is_broken(History::new().host(ClientId(1), HostEvent::FaultStarted), 200));
 }
 
 #[test]
@@ -341,7 +343,7 @@ fn an_own_release_is_excused_only_if_it_ends_a_second_grant() {
 #[test]
 fn a_lock_is_owed_for_as_long_as_its_own_session_whatever_touches_its_owner() {
     let is_broken = |ends| {
-        let history = History::new().host(ClientId(1), HostEvent::Afflicted).acquires(1, 1);
+        let history = History::new().host(ClientId(1), HostEvent::FaultStarted).acquires(1, 1);
         let (owner, lease) = (history.owner(1), Duration::from_secs(10));
         let renewed = |session| SessionEvent::Renewed { owner, session, lease };
         let history = history.see(ServerId(1), renewed(7)).at(2000).see(ServerId(1), renewed(8));
@@ -361,7 +363,9 @@ fn a_server_cannot_excuse_an_early_expiry_by_reporting_a_shorter_lease() {
     let history = history.granted(1, 1, None).at(4_000).expired(1, 1).owners(1, []);
     assert_eq!(history.judge(plain()), Verdict::Held);
     let configured = LeaseKept { configured: Some(Duration::from_secs(10)), ..plain() };
-    assert!(history.break_of(configured).ends_with("should have lasted until at least 10.000 s"));
+    assert!(
+        history.violation_of(configured).ends_with("should have lasted until at least 10.000 s")
+    );
 }
 
 #[test]
@@ -375,7 +379,7 @@ fn a_peer_that_reassigns_a_held_lock_breaks_it() {
         let owners = vec![(history.owner(client), Mode::Exclusive)];
         history.see(ClientId(3), Event::Modes { lock: LockId(1), owners })
     };
-    let reason = lists(holds(), 2).break_of(plain());
+    let reason = lists(holds(), 2).violation_of(plain());
     assert!(reason.starts_with("5.000 s: c3 reassigned L1 from c1 to c2"), "{reason}");
     assert_eq!(lists(holds(), 1).judge(plain()), Verdict::Held);
     assert_eq!(lists(holds_in(Mode::Null), 2).judge(plain()), Verdict::Held);

@@ -1,9 +1,9 @@
 //! Tracks which nodes are affected by faults, and when each last recovered.
 
 use super::super::table::Table;
-use crate::contract::HostEvent;
-use crate::id::{ClientId, NodeId};
-use crate::time::Time;
+use locklab_contract::contract::HostEvent;
+use locklab_contract::id::{ClientId, NodeId};
+use locklab_contract::time::Time;
 use std::time::Duration;
 
 /// The nodes that are in trouble: paused, down, or touched by a fault.
@@ -84,8 +84,8 @@ impl TroubledNodes {
             }
             HostEvent::Paused => trouble.paused = true,
             HostEvent::Resumed => trouble.paused = false,
-            HostEvent::Afflicted => trouble.faults += 1,
-            HostEvent::Relieved => trouble.faults = trouble.faults.saturating_sub(1),
+            HostEvent::FaultStarted => trouble.faults += 1,
+            HostEvent::FaultEnded => trouble.faults = trouble.faults.saturating_sub(1),
             HostEvent::Healed => {}
         }
         if before.any() && !trouble.any() {

@@ -9,8 +9,8 @@
 
 use super::history::{History, LockAction, LockOperation, OperationOutcome};
 use super::{Budget, HistoryVerdict, MutexSemantics, check, check_by_search};
-use crate::contract::Mode;
-use crate::id::{ClientId, Incarnation, LockId, Owner, Token};
+use locklab_contract::contract::Mode;
+use locklab_contract::id::{ClientId, Incarnation, LockId, Owner, Token};
 
 /// Returns the first life of a client.
 pub(super) fn owner(client: u32) -> Owner {

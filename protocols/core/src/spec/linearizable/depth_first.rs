@@ -55,7 +55,7 @@ impl<'a> DepthFirst<'a> {
 
     /// Returns the position of the first event at a lock that does not fit, if it is one of the
     /// first `end` events, and the rule that it breaks.
-    pub(super) fn first_break(
+    pub(super) fn first_violation(
         &self,
         lock: u32,
         end: usize,

@@ -24,9 +24,9 @@ mod cores;
 use super::explain::Cause;
 use super::history::{Event, Layout, LockAction, LockOperation, OperationOutcome};
 use super::mutex::MutexSemantics;
-use crate::contract::{Mode, Sharing};
-use crate::id::{Owner, Token};
 use cores::{Cores, OneCore, SharedCores};
+use locklab_contract::contract::{Mode, Sharing};
+use locklab_contract::id::{Owner, Token};
 
 /// The result of the sweep.
 #[derive(Debug)]
@@ -228,7 +228,7 @@ impl<C: Cores> Sweep<'_, C> {
         standing.open = None;
         match (operation.action, operation.outcome) {
             (action, OperationOutcome::Ok(token)) if action.acquires() => {
-                self.granted((operation.process, action.mode()), token, lock, place)
+                self.granted(operation.process, action.mode(), token, lock, place)
             }
             (LockAction::Release, OperationOutcome::Ok(_)) if standing.closing => {
                 standing.closing = false;
@@ -257,7 +257,8 @@ impl<C: Cores> Sweep<'_, C> {
 
     fn granted(
         &mut self,
-        (process, mode): (Owner, Mode),
+        process: Owner,
+        mode: Mode,
         token: Option<Token>,
         lock: usize,
         place: usize,

@@ -2,9 +2,9 @@
 
 use super::history::{LockAction, OperationOutcome};
 use super::mutex::MutexSemantics;
-use crate::contract::Sharing;
-use crate::id::{LockId, Owner, Token};
-use crate::time::Time;
+use locklab_contract::contract::Sharing;
+use locklab_contract::id::{LockId, Owner, Token};
+use locklab_contract::time::Time;
 use std::collections::BTreeMap;
 
 /// The rule that the return of an operation breaks.
@@ -140,8 +140,8 @@ impl Facts {
             }
             Cause::HeldItself => held_itself(", and the lock is not reentrant"),
             Cause::HeldInAnotherMode => held_itself(" in another mode"),
-            Cause::HeldTooOften(most) => {
-                held_itself(&format!(", and had reached the reentrancy limit of {most}"))
+            Cause::HeldTooOften(max) => {
+                held_itself(&format!(", and had reached the reentrancy limit of {max}"))
             }
             Cause::Token => self.token_reason(culprit),
             Cause::NotHolder { holder } => {

@@ -1,15 +1,13 @@
 //! Histories of a lock: operations with their calls, returns and outcomes.
 
 use super::mutex::MutexSemantics;
-use crate::contract::Mode;
-use crate::id::{LockId, Owner, Token};
-use crate::time::Time;
-use serde::{Deserialize, Serialize};
+use locklab_contract::contract::Mode;
+use locklab_contract::id::{LockId, Owner, Token};
+use locklab_contract::time::Time;
 use std::collections::BTreeMap;
 
 /// The kind of an operation on a lock.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum LockAction {
     /// A process requests the lock.
     Acquire,
@@ -19,7 +17,6 @@ pub enum LockAction {
     /// the lock.
     LeaseEnded,
     /// A process requests the lock in a non-exclusive mode.
-    #[serde(skip)]
     AcquireIn(Mode),
 }
 
@@ -125,6 +122,20 @@ pub(super) struct Layout {
     pub(super) places: usize,
 }
 
+/// An assumption of the checker that a history violates.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum MalformedHistory {
+    #[error("more than 2^32 operations")]
+    TooLong,
+    #[error("operation {number} ({name}): {flaw}")]
+    Operation { number: usize, name: String, flaw: &'static str },
+    #[error(
+        "{name} was called at {called}, before the operation called at {earlier} had returned; a \
+         process can have only one open operation per lock"
+    )]
+    Overlap { name: String, called: Time, earlier: Time },
+}
+
 impl History {
     /// Creates a history of these operations.
     pub fn new(operations: Vec<LockOperation>) -> Self {
@@ -155,15 +166,18 @@ impl History {
         Self { operations: operations.collect(), semaphore: self.semaphore }
     }
 
-    /// Lays the history out, or returns in plain words the assumption of the checker that it
-    /// violates.
-    pub(super) fn layout(&self, semantics: MutexSemantics) -> Result<Layout, String> {
+    /// Lays the history out, if it satisfies the assumptions of the checker.
+    pub(super) fn layout(&self, semantics: MutexSemantics) -> Result<Layout, MalformedHistory> {
         let count = self.operations.len();
         let mut events = Vec::with_capacity(count * 2);
         for (index, operation) in self.operations.iter().enumerate() {
-            let number = u32::try_from(index).map_err(|_| "more than 2^32 operations")?;
+            let number = u32::try_from(index).map_err(|_| MalformedHistory::TooLong)?;
             if let Some(flaw) = flaw(operation, semantics) {
-                return Err(format!("operation {} ({}): {flaw}", index + 1, name(operation)));
+                return Err(MalformedHistory::Operation {
+                    number: index + 1,
+                    name: name(operation),
+                    flaw,
+                });
             }
             events.push(Event { at: operation.called, returns: false, operation: number });
             if let Some(at) = operation.returned {
@@ -201,7 +215,7 @@ impl History {
     }
 
     /// Checks that no process calls an operation before its last one on that lock has returned.
-    fn one_at_a_time(&self, layout: &Layout) -> Result<(), String> {
+    fn one_at_a_time(&self, layout: &Layout) -> Result<(), MalformedHistory> {
         const NONE: u32 = u32::MAX;
         let mut open = vec![NONE; layout.places];
         for event in &layout.events {
@@ -217,13 +231,11 @@ impl History {
                 continue;
             }
             if *slot != NONE && self.operations[*slot as usize].returned != Some(event.at) {
-                return Err(format!(
-                    "{} was called at {}, before the operation called at {} had returned; a \
-                     process can have only one open operation per lock",
-                    name(operation),
-                    Time(event.at),
-                    Time(self.operations[*slot as usize].called),
-                ));
+                return Err(MalformedHistory::Overlap {
+                    name: name(operation),
+                    called: Time(event.at),
+                    earlier: Time(self.operations[*slot as usize].called),
+                });
             }
             *slot = event.operation;
         }
@@ -277,7 +289,7 @@ fn flaw(operation: &LockOperation, semantics: MutexSemantics) -> Option<&'static
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::id::{ClientId, Incarnation};
+    use locklab_contract::id::{ClientId, Incarnation};
 
     fn operation(
         client: u32,
@@ -291,7 +303,7 @@ mod tests {
     }
 
     fn flaw_of(operations: &[LockOperation], semantics: MutexSemantics) -> String {
-        History::new(operations.to_vec()).layout(semantics).map(|_| ()).unwrap_err()
+        History::new(operations.to_vec()).layout(semantics).map(|_| ()).unwrap_err().to_string()
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Records a history during a run.
 
 use super::history::{History, LockAction, LockOperation, OperationOutcome};
-use crate::id::{LockId, Owner};
+use locklab_contract::id::{LockId, Owner};
 use std::collections::BTreeMap;
 
 /// A collector of a [`History`] that is to be saved or checked later. It has the same methods as a
@@ -62,7 +62,8 @@ impl HistoryLog {
     }
 
     /// Records a client's crash. Its open operations have an unknown outcome.
-    pub fn crashed(&mut self, owner: Owner, at: u64) {
+    #[cfg(test)]
+    pub(crate) fn crashed(&mut self, owner: Owner, at: u64) {
         let operations = &mut self.operations;
         self.open.retain(|(process, _), index| {
             if *process == owner {

@@ -4,8 +4,8 @@
 //! reentrant, whether it can be shared, whether grants carry increasing tokens, and what a failed
 //! acquire implies.
 
-use crate::contract::{Mode, Sharing};
-use crate::id::{Owner, Token};
+use locklab_contract::contract::{Mode, Sharing};
+use locklab_contract::id::{Owner, Token};
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 
@@ -280,7 +280,7 @@ impl Mutex {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::id::{ClientId, Incarnation};
+    use locklab_contract::id::{ClientId, Incarnation};
 
     const EX: Mode = Mode::Exclusive;
 

@@ -2,11 +2,11 @@
 
 use super::history::{History, LockAction, LockOperation, OperationOutcome};
 use super::semantics::LockSemantics;
-use crate::contract::{
+use locklab_contract::contract::{
     Completion, Event, HostEvent, LockEvent, Observation, Semantics, Sharing, WorkEvent,
 };
-use crate::id::{NodeId, Owner, Token};
-use crate::time::Time;
+use locklab_contract::id::{NodeId, Owner, Token};
+use locklab_contract::time::Time;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 

@@ -5,8 +5,8 @@ use super::history::{LockAction, OperationOutcome};
 use super::mutex::MutexSemantics;
 use super::search::{Search, Stop};
 use super::{Budget, HistoryVerdict};
-use crate::id::{LockId, Owner};
-use crate::time::Time;
+use locklab_contract::id::{LockId, Owner};
+use locklab_contract::time::Time;
 use std::collections::BTreeMap;
 
 /// A checker that follows the lock operations of a run and has a verdict at any time.
@@ -167,7 +167,7 @@ impl Recorder {
     /// the owner's release fails, or the owner requests the lock again. Until then the owner may
     /// still release the lock successfully, because a server that was down may have kept it, or a
     /// server may restart from a disk that does not record the expiry.
-    pub fn lease_ran_out(&mut self, owner: Owner, lock: LockId, at: u64) {
+    pub(crate) fn lease_ran_out(&mut self, owner: Owner, lock: LockId, at: u64) {
         self.advance(at);
         let watch = self.watch(lock);
         if !watch.ending.contains_key(&owner) {
@@ -179,7 +179,7 @@ impl Recorder {
 
     /// Records that an owner knows that it has lost a lock. If its lease had run out, the expiry
     /// takes effect.
-    pub fn lease_is_over(&mut self, owner: Owner, lock: LockId, at: u64) {
+    pub(crate) fn lease_is_over(&mut self, owner: Owner, lock: LockId, at: u64) {
         self.advance(at);
         let due = self.end_of(owner, lock);
         self.due.extend(due);
@@ -225,7 +225,7 @@ impl Recorder {
 
     /// Records a client's crash. Its open operations have an unknown outcome, and this incarnation
     /// makes no more calls.
-    pub fn crashed(&mut self, owner: Owner, at: u64) {
+    pub(crate) fn crashed(&mut self, owner: Owner, at: u64) {
         self.advance(at);
         let locks: Vec<LockId> = self.locks.keys().copied().collect();
         for lock in locks {
@@ -243,7 +243,7 @@ impl Recorder {
     }
 
     /// Returns the verdict on all events before the last recorded moment.
-    pub fn answer(&self) -> HistoryVerdict {
+    pub(crate) fn answer(&self) -> HistoryVerdict {
         let unjudged = || self.unjudged.clone().map(|reason| HistoryVerdict::Unknown { reason });
         self.decided.clone().or_else(unjudged).unwrap_or(HistoryVerdict::Fits)
     }

@@ -15,10 +15,10 @@
 use super::explain::Cause;
 use super::history::{LockAction, OperationOutcome};
 use super::mutex::MutexSemantics;
-use crate::contract::Sharing;
-use crate::id::Owner;
 use best::Best;
 use configuration::{Configuration, Pending};
+use locklab_contract::contract::Sharing;
+use locklab_contract::id::Owner;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 mod best;

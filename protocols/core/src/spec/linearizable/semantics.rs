@@ -5,8 +5,8 @@
 
 use super::explain::Cause;
 use super::mutex::{Mutex, MutexSemantics};
-use crate::contract::{Mode, Sharing};
-use crate::id::{Owner, Token};
+use locklab_contract::contract::{Mode, Sharing};
+use locklab_contract::id::{Owner, Token};
 use std::str::FromStr;
 
 /// The sequential lock against which a history is checked.

@@ -4,12 +4,11 @@
 
 #[path = "../../../tests/thorough/linearizable_differential/comparison.rs"]
 mod comparison;
-mod text;
 
 use super::{Budget, HistoryVerdict, check, check_by_search};
-use crate::contract::Sharing;
-use crate::stable_hash::StableHasher;
 use comparison::{Counts, compare_all, compare_all_shared, drawn, seen};
+use locklab_contract::contract::Sharing;
+use locklab_contract::stable_hash::StableHasher;
 
 #[test]
 fn agrees_with_exhaustive_checkers_on_a_few() {

@@ -6,9 +6,9 @@
 
 use super::super::run_state::RunState;
 use super::super::table::Table;
-use crate::contract::LeaseEvent;
-use crate::id::{ClientId, LockId, NodeId, Owner};
-use crate::time::Time;
+use locklab_contract::contract::LeaseEvent;
+use locklab_contract::id::{ClientId, LockId, NodeId, Owner};
+use locklab_contract::time::Time;
 use std::collections::BTreeMap;
 
 /// What has happened since a lease expired without its owner's knowledge.

@@ -7,7 +7,7 @@
 //! reported, nor for a server that reports without leading.
 
 use super::super::table::Table;
-use crate::id::{NodeId, ServerId};
+use locklab_contract::id::{NodeId, ServerId};
 
 /// The role of a server at its last step.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]

@@ -2,7 +2,7 @@
 
 use super::super::testing::{History, is_idle};
 use super::*;
-use crate::contract::Sharing;
+use locklab_contract::contract::Sharing;
 
 fn plain() -> Linearizable {
     Linearizable::of(Semantics::default())
@@ -30,7 +30,7 @@ fn lease_ended(history: History, client: u32) -> History {
 
 #[test]
 fn a_second_grant_without_an_end_of_the_first_breaks_it() {
-    let reason = then_granted_to_2(held()).break_of(plain());
+    let reason = then_granted_to_2(held()).violation_of(plain());
     assert!(reason.starts_with("0.021 s: "), "{reason}");
     let crash = then_granted_to_2(held().at(5).crashes(1));
     assert!(crash.judge(plain()).is_broken(), "a crash frees nothing");
@@ -302,7 +302,7 @@ fn a_late_report_of_a_renewal_does_not_make_the_next_grant_a_second_one() {
     let late = asks().renewed(1, 1, 1000).owners(1, [1]).leased(1, 1, 1000);
     assert!(!late.judge(plain()).is_broken());
     let twice = asks().owners(1, [1]).renewed(1, 1, 1000).leased(1, 1, 1000);
-    assert!(twice.break_of(plain()).ends_with("which already owned it"));
+    assert!(twice.violation_of(plain()).ends_with("which already owned it"));
 }
 
 #[test]

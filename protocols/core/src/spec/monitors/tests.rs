@@ -2,8 +2,8 @@
 
 use super::super::testing::History;
 use super::*;
-use crate::contract::{Completion, Event, HostEvent};
-use crate::id::{ClientId, LockId, ServerId};
+use locklab_contract::contract::{Completion, Event, HostEvent};
+use locklab_contract::id::{ClientId, LockId, ServerId};
 use proptest::prelude::*;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
@@ -42,7 +42,7 @@ fn breaks() -> Vec<(Guarantee, History)> {
         (Guarantee::TokenOrder, start().takes(1, 1, 2).releases(1, 1).takes(2, 1, 1)),
         (Guarantee::FencedWrites, start().reads(1, 1, 2).reads(2, 1, 1)),
         (Guarantee::OwnerServed, start().owners(1, [1]).takes(1, 1, 2).rejects(1, 1, 2, 3)),
-        (Guarantee::NoLostUpdate, start().writes(1, 1, 1, (0, 1)).writes(2, 1, 2, (0, 2))),
+        (Guarantee::NoLostUpdate, start().writes(1, 1, 1, 0, 1).writes(2, 1, 2, 0, 2)),
         (
             Guarantee::LeaseKept,
             start().leased(1, 1, 9).owners(1, [1]).takes(1, 1, None).owners(1, []),
@@ -114,7 +114,7 @@ fn a_good_run() -> History {
             .at(start + 3)
             .reads(client, 1, token)
             .at(start + 4)
-            .writes(client, 1, token, (section - 1, section))
+            .writes(client, 1, token, section - 1, section)
             .at(start + 5)
             .acknowledged(client, 1, section)
             .releases(client, 1)
@@ -166,13 +166,13 @@ fn anything(history: History, (kind, client, lock): (u8, u32, u32)) -> History {
         6 => history.starts(client),
         7 => history.owners(lock, [client]),
         8 => history.leased(lock, client, 10),
-        9 => history.host(ClientId(client), HostEvent::Afflicted),
-        10 => history.host(ClientId(client), HostEvent::Relieved),
+        9 => history.host(ClientId(client), HostEvent::FaultStarted),
+        10 => history.host(ClientId(client), HostEvent::FaultEnded),
         11 => history.host(ServerId(lock), HostEvent::Crashed),
         12 => history.pauses(client),
         13 => history.resumes(client),
         14 => history.released(client, lock, Completion::Done),
-        15 => history.writes(client, lock, u64::from(client), (0, u64::from(lock))),
+        15 => history.writes(client, lock, u64::from(client), 0, u64::from(lock)),
         16 => history.owners(lock, []),
         18 => history.due(client, lock.into()),
         19 => history.runs(client, lock.into()),

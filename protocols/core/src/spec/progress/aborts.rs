@@ -1,9 +1,9 @@
 //! Grants that lead to no finished work, because the lock is lost first.
 
-use crate::contract::{Event, LockEvent, Observation, WorkEvent};
-use crate::id::NodeId;
 use crate::spec::run_state::RunState;
-use crate::time::Time;
+use locklab_contract::contract::{Event, LockEvent, Observation, WorkEvent};
+use locklab_contract::id::NodeId;
+use locklab_contract::time::Time;
 
 /// Tracks how the critical sections after the heal end.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]

@@ -1,10 +1,10 @@
 //! Progress of a leader election: time without a leader, and needless loss of leadership.
 
-use crate::contract::{Event, HostEvent, LockEvent, Observation, WorkEvent};
-use crate::id::{ClientId, LockId, NodeId};
 use crate::spec::run_state::RunState;
 use crate::spec::table::Table;
-use crate::time::Time;
+use locklab_contract::contract::{Event, HostEvent, LockEvent, Observation, WorkEvent};
+use locklab_contract::id::{ClientId, LockId, NodeId};
+use locklab_contract::time::Time;
 use std::time::Duration;
 
 /// Tracks when each lock last had a leader, and whether any fault is active.
@@ -23,8 +23,8 @@ impl Leadership {
     /// Handles an event. Returns true if it may have ended a term.
     pub(super) fn observe(&mut self, at: Time, seen: &Observation, run: &RunState) -> bool {
         match (&seen.event, seen.node) {
-            (Event::Host(HostEvent::Afflicted), _) => self.active_faults += 1,
-            (Event::Host(HostEvent::Relieved), _) => {
+            (Event::Host(HostEvent::FaultStarted), _) => self.active_faults += 1,
+            (Event::Host(HostEvent::FaultEnded), _) => {
                 self.active_faults = self.active_faults.saturating_sub(1);
                 self.last_fault = Some(at);
             }

@@ -3,10 +3,10 @@
 //! An application that is blocked in a release requests no further lock, so it never counts as
 //! waiting. If the servers have freed the lock, no other client notices either.
 
-use crate::contract::{Event, HostEvent, LockEvent, Observation, WorkEvent};
-use crate::id::{ClientId, LockId, NodeId};
 use crate::spec::table::Table;
-use crate::time::Time;
+use locklab_contract::contract::{Event, HostEvent, LockEvent, Observation, WorkEvent};
+use locklab_contract::id::{ClientId, LockId, NodeId};
+use locklab_contract::time::Time;
 
 /// The outstanding release of each client, with the time of its call.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]

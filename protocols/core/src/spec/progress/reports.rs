@@ -1,9 +1,9 @@
 //! What the servers have reported about owners, for explaining a violation.
 
-use crate::contract::{Event, HostEvent, Observation};
-use crate::id::{LockId, NodeId};
 use crate::spec::table::Table;
-use crate::time::Time;
+use locklab_contract::contract::{Event, HostEvent, Observation};
+use locklab_contract::id::{LockId, NodeId};
+use locklab_contract::time::Time;
 use std::collections::BTreeSet;
 use std::hash::{Hash, Hasher};
 

@@ -3,11 +3,11 @@
 //! Such a client never waits for long, so its waits say nothing about progress. Instead, a lock is
 //! starved if it has no holder and keeps refusing every client for longer than the bound.
 
-use crate::contract::{Event, LockEvent, Observation, WorkEvent};
-use crate::id::{ClientId, LockId, NodeId};
 use crate::spec::run_state::RunState;
 use crate::spec::table::Table;
-use crate::time::Time;
+use locklab_contract::contract::{Event, LockEvent, Observation, WorkEvent};
+use locklab_contract::id::{ClientId, LockId, NodeId};
+use locklab_contract::time::Time;
 
 /// Tracks refusals after the heal.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]

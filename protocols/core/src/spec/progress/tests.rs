@@ -1,8 +1,8 @@
 //! Runs in which clients wait, and runs in which they wait too long.
 
 use super::*;
-use crate::contract::Completion::Done;
 use crate::spec::testing::{History, is_idle};
+use locklab_contract::contract::Completion::Done;
 
 fn bound() -> Progress {
     Progress::within(Duration::from_secs(5))
@@ -23,7 +23,7 @@ fn a_dead_owner_in_the_way_is_named() {
         .refused(2, 1);
     // The dead owner itself is overdue first: it had until 25 s.
     assert_eq!(
-        history.break_of(bound()),
+        history.violation_of(bound()),
         "25.000 s: the servers still report that L1 is owned by c1, which crashed at 12.000 s \
          (the progress check began at 20.000 s)"
     );
@@ -45,7 +45,7 @@ fn a_wait_that_lasts_too_long_breaks_it_when_the_bound_is_over() {
     assert!(!just_in_time.judge(bound()).is_broken());
     let late = just_in_time.at(36_201).granted(2, 1, None);
     assert_eq!(
-        late.break_of(bound()),
+        late.violation_of(bound()),
         "36.200 s: c2 has waited for L1 since 31.200 s (the progress check began at 0.000 s); the servers \
          report that it is owned by c1, which has been paused since 33.000 s"
     );
@@ -62,14 +62,14 @@ fn clients_tell_whose_the_lock_is_where_there_are_no_servers() {
         .healed()
         .acquires(2, 1)
         .at(9000);
-    let said = waits.break_of(bound());
+    let said = waits.violation_of(bound());
     assert!(said.contains("; the peers' lock tables show that it is owned by c1"), "{said}");
 }
 
 #[test]
 fn a_server_in_doubt_says_whom_it_waits_for() {
-    use crate::contract::Doubt;
-    use crate::id::ServerId;
+    use locklab_contract::contract::Doubt;
+    use locklab_contract::id::ServerId;
     let history = History::new();
     let (lock, owner, decides) = (LockId(1), history.owner(1), ServerId(1));
     let history = history
@@ -81,7 +81,7 @@ fn a_server_in_doubt_says_whom_it_waits_for() {
         .acquires(2, 1)
         .at(9000);
     assert_eq!(
-        history.break_of(bound()),
+        history.violation_of(bound()),
         "7.000 s: c2 has waited for L1 since 2.000 s (the progress check began at 2.000 s); no server has \
          reported an owner; c1's request is prepared on s2 and awaits the coordinator s1, which \
          crashed at 2.000 s"
@@ -90,9 +90,9 @@ fn a_server_in_doubt_says_whom_it_waits_for() {
 
 #[test]
 fn servers_say_only_what_they_said() {
-    use crate::id::{Incarnation, ServerId};
+    use locklab_contract::id::{Incarnation, ServerId};
     let waits = |history: History| history.at(4000).healed().acquires(2, 1).at(9001);
-    let reason = |history: History| history.break_of(bound());
+    let reason = |history: History| history.violation_of(bound());
     let silent = reason(waits(History::new()));
     assert!(silent.ends_with("; no server has reported an owner"), "{silent}");
     let owned = || History::new().owners(1, [1]).at(1000);
@@ -202,7 +202,7 @@ fn nobody_served_says_whether_anybody_waited() {
 fn an_owner_from_an_earlier_life_must_leave() {
     let dies = |history: History| history.owners(1, [1]).at(1000).crashes(1).starts(1).healed();
     let history = dies(History::new()).at(6001).takes(2, 2, None);
-    let reason = history.break_of(bound());
+    let reason = history.violation_of(bound());
     assert!(reason.contains("and has since restarted"), "{reason}");
     let history = dies(History::new()).at(6000).owners(1, []).at(9000).takes(2, 2, None);
     assert_eq!(history.judge(bound()), Verdict::Held);
@@ -228,7 +228,7 @@ fn skips(history: History, client: u32) -> History {
 fn skipping_every_job_for_longer_than_the_bound_is_starvation() {
     let once = || skips(History::new().healed().at(1000), 1);
     assert!(is_idle(&skips(once().at(5000), 2).judge(bound())));
-    let reason = skips(once().at(5001), 2).break_of(bound());
+    let reason = skips(once().at(5001), 2).violation_of(bound());
     assert!(reason.starts_with("5.001 s: every job that needs L1 has been skipped"), "{reason}");
     let ran =
         || skips(once().at(2000).takes(1, 1, None).releases(1, 1).released(1, 1, Done).at(3000), 2);
@@ -249,7 +249,7 @@ fn aborted_jobs_are_no_progress() {
     let once = || History::new().healed().takes(1, 1, None).at(1000).lost(1, 1);
     assert!(is_idle(&once().judge(bound())));
     let twice = || once().takes(2, 1, None).at(2000).lost(2, 1);
-    assert!(twice().break_of(bound()).contains("all 2 were aborted"));
+    assert!(twice().violation_of(bound()).contains("all 2 were aborted"));
     let finished = twice().takes(1, 1, None).at(3000).releases(1, 1).released(1, 1, Done);
     assert_eq!(finished.judge(bound()), Verdict::Held);
 }
@@ -260,7 +260,7 @@ fn a_standby_may_wait_for_as_long_as_there_is_a_leader() {
     assert_eq!(standby().judge(bound()), Verdict::Held);
     let vacant = || standby().acquires(3, 1).crashes(1);
     assert_eq!(vacant().at(65_000).granted(2, 1, None).at(99_000).judge(bound()), Verdict::Held);
-    let reason = vacant().at(65_001).granted(2, 1, None).break_of(bound());
+    let reason = vacant().at(65_001).granted(2, 1, None).violation_of(bound());
     assert!(reason.starts_with("65.000 s: there has been no leader since 60.000 s"), "{reason}");
 }
 
@@ -273,12 +273,12 @@ fn deadlocked_candidates_are_not_leaders() {
 #[test]
 fn a_leader_is_deposed_only_by_a_fault() {
     let leader = || History::election().owners(1, [1]).takes(1, 1, None).at(1000);
-    let reason = leader().lost(1, 1).break_of(bound());
+    let reason = leader().lost(1, 1).violation_of(bound());
     assert_eq!(reason, "1.000 s: c1 lost the leadership of L1 although no fault was active");
     assert!(leader().owners(1, []).judge(bound()).is_broken());
-    let fault = || leader().host(ClientId(1), HostEvent::Afflicted);
+    let fault = || leader().host(ClientId(1), HostEvent::FaultStarted);
     assert!(!fault().at(9000).lost(1, 1).judge(bound()).is_broken());
-    let ended = || fault().host(ClientId(1), HostEvent::Relieved);
+    let ended = || fault().host(ClientId(1), HostEvent::FaultEnded);
     assert!(!ended().at(6000).lost(1, 1).judge(bound()).is_broken());
     assert!(ended().at(6001).lost(1, 1).judge(bound()).is_broken());
     assert!(!ended().owners(1, []).at(9000).lost(1, 1).judge(bound()).is_broken(), "told late");
@@ -299,7 +299,7 @@ fn a_release_that_never_returns_violates_it() {
     let returned = releasing().released(1, 1, Done);
     assert_eq!(returned.at(9_000).takes(2, 1, None).judge(bound()), Verdict::Held);
     assert_eq!(
-        releasing().at(9_000).takes(2, 1, None).break_of(bound()),
+        releasing().at(9_000).takes(2, 1, None).violation_of(bound()),
         "6.000 s: c1's release of L1 at 1.000 s has not returned (the progress check began at 0.000 s)"
     );
 }

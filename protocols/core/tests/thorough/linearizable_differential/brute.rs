@@ -1,7 +1,7 @@
 //! An exhaustive checker, which tries every order.
 
-use locklab_core::contract::{Mode, Sharing};
-use locklab_core::id::{LockId, Owner, Token};
+use locklab_contract::contract::{Mode, Sharing};
+use locklab_contract::id::{LockId, Owner, Token};
 use locklab_core::spec::linearizable::{
     History, LockAction, LockOperation, MutexSemantics, OperationOutcome,
 };

@@ -5,10 +5,10 @@
 //! the checker that makes no sense fails in a second.
 
 use brute::Brute;
-use locklab_core::contract::{Mode, Sharing};
+use locklab_contract::contract::{Mode, Sharing};
 use locklab_core::spec::linearizable::{
     Budget, History, HistoryLog, HistoryVerdict, LockAction, MutexSemantics, OperationOutcome,
-    Recorder, check, check_by_search, is_direct, write_json_lines,
+    Recorder, check, check_by_search, is_direct,
 };
 use random::Random;
 use std::ops::Range;
@@ -85,7 +85,7 @@ fn recordable(history: &History) -> bool {
 
 fn compare(seed: u64, history: &History, semantics: MutexSemantics, counts: &mut Counts) {
     let brute = Brute::new(history, semantics);
-    let context = || format!("seed {seed}, {semantics:?}\n{}", write_json_lines(history));
+    let context = || format!("seed {seed}, {semantics:?}\n{history:?}");
     let events = Brute::events(history).len();
     let fits = brute.fits(events);
     let answer = check(history, semantics, Budget::default());

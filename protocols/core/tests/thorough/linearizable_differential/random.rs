@@ -1,7 +1,7 @@
 //! Random small histories: a simple lock is used at random, then often something is changed.
 
-use locklab_core::contract::{Mode, Sharing};
-use locklab_core::id::{ClientId, Incarnation, LockId, Owner, Token};
+use locklab_contract::contract::{Mode, Sharing};
+use locklab_contract::id::{ClientId, Incarnation, LockId, Owner, Token};
 use locklab_core::spec::linearizable::{
     History, LockAction, LockOperation, MutexSemantics, OperationOutcome,
 };
@@ -36,7 +36,7 @@ impl Random {
         (self.next() >> 33) % limit
     }
 
-    fn chance(&mut self, percent: u64) -> bool {
+    fn rng(&mut self, percent: u64) -> bool {
         self.below(100) < percent
     }
 
@@ -53,7 +53,7 @@ impl Random {
     /// Returns a history of at most eight operations, whose acquires ask in these modes.
     pub(crate) fn history_in(&mut self, semantics: MutexSemantics, modes: &[Mode]) -> History {
         let processes = 2 + self.below(3);
-        let locks = 1 + u32::from(self.chance(10));
+        let locks = 1 + u32::from(self.rng(10));
         let (step, width) = (1 + self.below(4), 1 + self.below(6));
         let unknowns = [0, 0, 20, 40][self.below(4) as usize];
         let leases = [0, 0, 15, 30][self.below(4) as usize];
@@ -67,7 +67,7 @@ impl Random {
                 break;
             }
             point += self.below(step + 1);
-            if !late.is_empty() && self.chance(30) {
+            if !late.is_empty() && self.rng(30) {
                 let (process, lock, action) = late.remove(0);
                 states[lock.index()].apply(semantics, process, action);
             }
@@ -75,15 +75,15 @@ impl Random {
             let state = &mut states[lock.index()];
             let mut process = self.owner(processes);
             let action =
-                if self.chance(leases) { LockAction::LeaseEnded } else { LockAction::Acquire };
-            if let (Some((holder, _)), true) = (state.holder, self.chance(60)) {
+                if self.rng(leases) { LockAction::LeaseEnded } else { LockAction::Acquire };
+            if let (Some((holder, _)), true) = (state.holder, self.rng(60)) {
                 process = holder;
             }
-            if !state.beside.is_empty() && self.chance(50) {
+            if !state.beside.is_empty() && self.rng(50) {
                 process = state.beside[self.below(state.beside.len() as u64) as usize].0;
             }
             let mine = state.is_held_by(process);
-            let releases = action == LockAction::Acquire && self.chance(if mine { 70 } else { 10 });
+            let releases = action == LockAction::Acquire && self.rng(if mine { 70 } else { 10 });
             let mut action = if releases { LockAction::Release } else { action };
             if semantics.sharing == Sharing::Modes && action == LockAction::Acquire {
                 action = LockAction::acquire_in(modes[self.below(modes.len() as u64) as usize]);
@@ -95,20 +95,20 @@ impl Random {
             let called = free.max(point - self.below(width));
             let mut returned = Some(point + self.below(width));
             let mut outcome = OperationOutcome::Unknown;
-            if self.chance(unknowns) {
-                if self.chance(50) {
+            if self.rng(unknowns) {
+                if self.rng(50) {
                     late.push((process, lock, action));
                 }
-                returned = returned.filter(|_| self.chance(60));
+                returned = returned.filter(|_| self.rng(60));
             } else {
                 outcome = state.apply(semantics, process, action);
             }
-            if action == LockAction::LeaseEnded && self.chance(70) {
+            if action == LockAction::LeaseEnded && self.rng(70) {
                 (returned, outcome) = (Some(called), OperationOutcome::Ok(None));
             }
             operations.push(LockOperation { process, lock, action, called, returned, outcome });
         }
-        if self.chance(50) {
+        if self.rng(50) {
             without_ties(&mut operations);
         }
         for _ in 0..[0, 1, 1, 2][self.below(4) as usize] {
@@ -123,7 +123,7 @@ impl Random {
             return;
         }
         let index = self.below(operations.len() as u64) as usize;
-        let longer = self.below(4) * if self.chance(50) { 1 } else { 32 };
+        let longer = self.below(4) * if self.rng(50) { 1 } else { 32 };
         let process = self.owner(3);
         let operation = &mut operations[index];
         let before = *operation;

@@ -1,7 +1,7 @@
 //! The same question to stateright's linearizability tester.
 
 use super::brute::Brute;
-use locklab_core::id::{Owner, Token};
+use locklab_contract::id::{Owner, Token};
 use locklab_core::spec::linearizable::{History, LockAction, MutexSemantics, OperationOutcome};
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester, SequentialSpec};
 

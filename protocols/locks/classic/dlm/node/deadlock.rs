@@ -35,7 +35,7 @@ impl DlmNode {
         }
         self.await_deadlock(lock, number, fx);
         if self.claims.values().any(|claim| claim.used) {
-            self.tell(self.master_or_directory(lock), DlmBody::Search(vec![wait]), fx);
+            self.send(self.master_or_directory(lock), DlmBody::Search(vec![wait]), fx);
         }
     }
 
@@ -45,7 +45,7 @@ impl DlmNode {
         let resource = self.resources.get(&last.lock);
         let in_the_way = resource.map(|resource| resource.in_the_way(last.node, last.number));
         for node in in_the_way.unwrap_or_default() {
-            self.tell(node, DlmBody::InTheWay(way.to_vec()), fx);
+            self.send(node, DlmBody::InTheWay(way.to_vec()), fx);
         }
     }
 
@@ -64,7 +64,7 @@ impl DlmNode {
         } else if way.iter().all(|known| known.node != self.me.client) {
             for wait in waits {
                 let longer = way.iter().copied().chain([wait]).collect();
-                self.tell(self.master_or_directory(wait.lock), DlmBody::Search(longer), fx);
+                self.send(self.master_or_directory(wait.lock), DlmBody::Search(longer), fx);
             }
         }
     }
@@ -81,7 +81,7 @@ impl DlmNode {
         };
         fx.notify(Event::Queue(circle.iter().zip(next).map(entry).collect()));
         if let Some(victim) = circle.iter().max() {
-            self.tell(victim.node, DlmBody::Victim(*victim), fx);
+            self.send(victim.node, DlmBody::Victim(*victim), fx);
         }
     }
 

@@ -48,7 +48,7 @@ impl DlmNode {
     pub(super) fn look_up(&mut self, from: ClientId, lock: LockId, fx: &mut Effects<Self>) {
         if self.of_name(lock) == self.me.client && !self.recovers() {
             let master = *self.directory.part.entry(lock).or_insert(from);
-            self.tell(from, DlmBody::Master(lock, master), fx);
+            self.send(from, DlmBody::Master(lock, master), fx);
         }
     }
 

@@ -73,7 +73,7 @@ impl DlmNode {
     /// Tells a node of the locks that this one has on its resources. `asks` for its report in return.
     pub(super) fn report(&mut self, to: ClientId, asks: bool, fx: &mut Effects<Self>) {
         let locks = self.locks_at(to);
-        self.tell(to, DlmBody::Report { life: self.me.incarnation, locks, asks }, fx);
+        self.send(to, DlmBody::Report { life: self.me.incarnation, locks, asks }, fx);
     }
 
     /// Returns the locks that this node has at a master. What it is converting it does not rely on, so it
@@ -154,7 +154,7 @@ impl DlmNode {
             let resource = self.resources.entry(lock).or_default();
             let notices = resource.resume(self.rules);
             self.keep_in_directory(lock);
-            self.tell_owners(lock, fx);
+            self.notify_owners(lock, fx);
             self.pass_on(lock, notices, fx);
         }
     }
@@ -186,7 +186,7 @@ impl DlmNode {
         let before = resource.owners();
         let notices = resource.request(self.rules, from, request);
         if resource.owners() != before {
-            self.tell_owners(lock, fx);
+            self.notify_owners(lock, fx);
         }
         self.pass_on(lock, notices, fx);
     }
@@ -198,7 +198,7 @@ impl DlmNode {
                 DlmNotice::Refused(number) => DlmBody::Refused { lock, number },
                 DlmNotice::Blocking(number, mode) => DlmBody::Blocking { lock, number, mode },
             };
-            self.tell(node, body, fx);
+            self.send(node, body, fx);
         }
     }
 
@@ -210,7 +210,7 @@ impl DlmNode {
     }
 
     /// Reports who has a resource in which mode, by the account of its master.
-    fn tell_owners(&self, lock: LockId, fx: &mut Effects<Self>) {
+    fn notify_owners(&self, lock: LockId, fx: &mut Effects<Self>) {
         let owners = self.resources.get(&lock).map(|resource| resource.owners());
         let owners = owners.unwrap_or_default().into_iter();
         let owners = owners.map(|(node, mode)| (self.life(node), mode)).collect();

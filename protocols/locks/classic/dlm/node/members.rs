@@ -70,7 +70,7 @@ impl DlmNode {
         fx.arm(DlmTimer::Beat, Clock::Monotonic, dead_after / BEATS);
         for other in self.others() {
             *self.heartbeats.silent.entry(other).or_default() += 1;
-            self.tell(other, DlmBody::Beat(number), fx);
+            self.send(other, DlmBody::Beat(number), fx);
         }
         self.is_alive(self.me.client, number, fx);
     }

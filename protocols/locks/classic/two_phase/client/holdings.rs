@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 
 /// A lock that a client has.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub struct HeldLock {
+pub(crate) struct HeldLock {
     /// The number of the request that was granted it.
     pub number: u32,
     /// Set while it is being released.

@@ -33,7 +33,7 @@ pub struct Requests {
 
 impl Requests {
     /// Returns the state of a request; `None` for a new one.
-    pub fn get(&self, request: TwoPhaseRequest) -> Option<&CommitStage> {
+    pub(crate) fn get(&self, request: TwoPhaseRequest) -> Option<&CommitStage> {
         let stage = self.stages.get(&request);
         stage.or_else(|| self.is_old(request).then_some(&CommitStage::Refused))
     }
@@ -49,7 +49,7 @@ impl Requests {
     }
 
     /// Remembers the state of a request, and forgets the requests that are old by now.
-    pub fn insert(&mut self, request: TwoPhaseRequest, stage: CommitStage) {
+    pub(crate) fn insert(&mut self, request: TwoPhaseRequest, stage: CommitStage) {
         let newest = self.newest.entry(request.owner.client).or_insert(request);
         *newest = request.max(*newest);
         let newest = *newest;

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 /// An attempt that has a lock that another one wants.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Blocker {
+pub(crate) struct Blocker {
     /// The lock that both attempts want.
     pub lock: LockId,
     /// The attempt that has it.

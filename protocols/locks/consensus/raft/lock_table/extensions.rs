@@ -12,7 +12,7 @@ impl LockTable {
     }
 
     /// Returns how much of a session's time is known to have elapsed; `None` if the session has ended.
-    pub fn checkpoint(&self, session: SessionId) -> Option<LeaseCheckpoint> {
+    pub(crate) fn checkpoint(&self, session: SessionId) -> Option<LeaseCheckpoint> {
         let version = self.sessions.get(&session)?.version;
         let last = self.checkpoints.get(&session).filter(|last| last.version == version);
         Some(LeaseCheckpoint { session, version, count: last.map_or(0, |last| last.count) })

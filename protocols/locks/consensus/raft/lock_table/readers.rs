@@ -13,7 +13,7 @@ use std::hash::{Hash, Hasher};
 
 /// The holds of readers.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
-pub struct Readers(BTreeMap<(LockId, SessionId), Hold>);
+pub(crate) struct Readers(BTreeMap<(LockId, SessionId), Hold>);
 
 /// Without readers it adds nothing to a hash: tables of plain locks have those that they had before there were
 /// any.
@@ -74,7 +74,7 @@ impl LockTable {
     }
 
     /// Returns those who have a lock to read, with their holds.
-    pub fn readers(&self, lock: LockId) -> impl Iterator<Item = (Owner, Hold)> {
+    pub(crate) fn readers(&self, lock: LockId) -> impl Iterator<Item = (Owner, Hold)> {
         let owner = |hold: &Hold| Some((self.sessions.get(&hold.session)?.owner, *hold));
         self.readers.of(lock).filter_map(owner)
     }

@@ -24,14 +24,14 @@ pub enum LockRow {
 
 impl LockTable {
     /// Returns the number of [rows](LockRow).
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         let Self { sessions, locks, readers, counters, checkpoints, leases } = self;
         let others = counters.len() + checkpoints.len() + leases.len();
         sessions.len() + locks.len() + readers.len() + others
     }
 
     /// Returns true if there is neither a session nor a lock.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.len() == 0
     }
 

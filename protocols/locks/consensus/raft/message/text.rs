@@ -3,8 +3,10 @@
 
 use super::super::lock_table::{Answer, Operation, RaftRequest, Reply};
 use super::super::log::{Configuration, Proposal};
-use super::{AppendEntries, Appended, Election, Holder, InstallSnapshot, Installed, RaftMessage};
-use super::{RequestVote, Vote};
+use super::{
+    AppendEntries, Appended, Election, Holder, InstallSnapshot, Installed, RaftMessage,
+    RequestVote, Vote,
+};
 use locklab_contract::contract::{LockSet, Mode};
 use std::fmt::{Display, Formatter, Result, Write};
 

@@ -8,8 +8,7 @@ use super::led;
 use crate::raft::{self, Raft};
 use locklab_contract::contract::{Fencing, Guarantee};
 use locklab_contract::id::ServerId;
-use locklab_contract::model::{Bounds, CrashingNodes};
-use locklab_contract::model::{ModelConfig, StateConstraint};
+use locklab_contract::model::{Bounds, CrashingNodes, ModelConfig, StateConstraint};
 use std::sync::Arc;
 
 /// The limits of a search without clients.

@@ -8,7 +8,7 @@ use crate::raft::log::Index;
 use crate::raft::{Raft, RaftServer, State};
 use locklab_contract::contract::Servers;
 use locklab_contract::id::ServerId;
-use locklab_contract::model::{CrashingNodes, Landmark, ModelConfig, Prelude, StateConstraint};
+use locklab_contract::model::{CrashingNodes, Landmark, ModelConfig, StateConstraint};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -75,13 +75,10 @@ pub fn reconfiguration(servers: usize) -> ModelConfig<Raft> {
         RaftSize { servers, clients: 0, entries: 3, rounds: 2, server_timers: 3, ..SECOND_LEADER };
     let mut config = raft(size);
     config.setting.protocol.settings.reconfigure_every = SOMETIMES;
-    let mut script = Script::new(servers);
+    let mut script = Script::new(servers, servers);
     script.elect_first();
     config.constraint = Some(size.constraint((script.entries, script.rounds)));
-    config.prelude = Some(Prelude {
-        about: "s1 leads; with membership changes".to_owned(),
-        steps: script.steps,
-    });
+    config.prelude = Some(script.prelude("s1 leads; with membership changes"));
     let is_without = move |servers: Servers<'_, Raft>| {
         let fewer = |server: &RaftServer| {
             server.configuration().len() < server.all_servers.len()

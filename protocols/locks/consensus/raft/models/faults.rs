@@ -15,8 +15,11 @@ use locklab_contract::system::{SystemTimer, TimerOf};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// An interval that enables a periodic task. Its length does not matter without time.
+/// An interval that enables a periodic task.
 const PERIODICALLY: Option<Duration> = Some(Duration::from_secs(1));
+
+/// An interval between changes of the leader that leaves a session enough time to expire.
+const RARELY: Option<Duration> = Some(Duration::from_secs(60));
 
 const SECOND_LEADER: &str = "a second leader has committed an entry of its own term";
 
@@ -64,8 +67,8 @@ pub(super) fn reference(size: ModelSize) -> Vec<ModelConfig<Raft>> {
     let default = RaftSettings::default();
     let short = |faults, settings| up_to(faults, settings, size).with_acquires(2, 2);
     let snapshots = RaftSettings { snapshot_every: 1, snapshot_chunk: 1, ..default };
-    let transfers = RaftSettings { transfer_every: PERIODICALLY, ..default };
-    let changes = RaftSettings { reconfigure_every: PERIODICALLY, ..default };
+    let transfers = RaftSettings { transfer_every: RARELY, ..default };
+    let changes = RaftSettings { reconfigure_every: RARELY, ..default };
     let stale = RaftSettings { stale_reads: true, ..default };
     let checks = |config: ModelConfig<Raft>| config.with_workload(|work| work.asks_owner = true);
     let mut configs = vec![
@@ -82,7 +85,9 @@ pub(super) fn reference(size: ModelSize) -> Vec<ModelConfig<Raft>> {
         configs.push(with_leader_change(short(4, default).with_timers_only()));
     }
     configs.extend(sessions(default, size));
-    configs.extend((size == ModelSize::default()).then(|| every_fault().with_acquires(2, 3)));
+    if size == ModelSize::default() {
+        configs.extend([every_fault().with_acquires(2, 3), interrupted_elections()]);
+    }
     configs
 }
 
@@ -125,6 +130,20 @@ pub(crate) fn service_with_faults(
     configs
         .extend((size == ModelSize::default()).then(|| with_failover(default).with_acquires(1, 2)));
     configs
+}
+
+/// Returns a configuration in which crashes interrupt elections, and leave the servers with different
+/// terms and logs. From each of its states, any two of them must elect a leader and serve a client.
+fn interrupted_elections() -> ModelConfig<Raft> {
+    let config = up_to(3, RaftSettings::default(), ModelSize { servers: None, clients: Some(1) });
+    let mut config = config.with_one_crash(CrashingNodes::Servers).with_acquires(1, 1);
+    config.bounds.crashes = 2;
+    config.watch = vec![Guarantee::Agreement, Guarantee::Progress];
+    config.goals = vec![Goal::Granted];
+    config.minority_starts = usize::MAX;
+    without_timers(config.named("interrupted elections"), "no timers but election timeouts", |it| {
+        !matches!(it, SystemTimer::Application(_) | SystemTimer::Server(RaftTimer::Election))
+    })
 }
 
 /// Returns the configurations for a lock's session rules: a crashed holder, nested acquires and

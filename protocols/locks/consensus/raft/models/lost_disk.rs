@@ -2,7 +2,7 @@
 
 use super::{RaftSize, Script, raft};
 use locklab_contract::contract::{Erased, Guarantee};
-use locklab_contract::model::{ModelConfig, Prelude};
+use locklab_contract::model::ModelConfig;
 
 /// Returns a configuration in which a grant is on only two of three servers. If one of them loses its
 /// disk, it can elect the third, which then issues the same token again.
@@ -16,18 +16,18 @@ pub(crate) fn lost_disk() -> ModelConfig<Erased> {
         server_timers: 1,
         ..RaftSize::default()
     };
-    let mut script = Script { reached: 2, ..Script::new(size.servers) };
+    let mut script = Script::new(size.servers, 2);
     script.elect_first();
     script.opens_session(1);
     script.asks(1);
     let mut config = raft(size);
-    config.alike.clear();
+    config.symmetric_nodes.clear();
     config.goals.clear();
     config.landmarks.clear();
     config.bounds.in_flight = 5;
     config.constraint = Some(size.constraint((script.entries, script.rounds)));
-    let about = "s1 leads, c1 holds the lock, and s3 has received nothing".to_owned();
-    config.prelude = Some(Prelude { about, steps: script.steps });
+    config.prelude =
+        Some(script.prelude("s1 leads, c1 holds the lock, and s3 has received nothing"));
     config
         .ignoring(&[Guarantee::Agreement])
         .erased()

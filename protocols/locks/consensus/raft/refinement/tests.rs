@@ -165,9 +165,10 @@ fn a_follower_may_pass_on_the_answer_to_a_read_but_not_give_one() {
 fn a_leader_appends_one_change_at_a_time() {
     let acknowledged = Appended { term: Term(1), round: 1, result: Ok(Index(1)) };
     let leader = Taken::new(&election().after, message(RaftMessage::Appended(acknowledged))).after;
-    let once = Taken::new(&leader, Input::Fired(RaftTimer::Reconfigure)).after;
-    let twice = Taken::new(&once, Input::Fired(RaftTimer::Reconfigure)).after;
+    let once = Taken::new(&leader, Input::Fired(RaftTimer::Reconfigure));
+    once.breaks("membership changes", |it| it.after.configuration.0 = Index(2));
+    let twice = Taken::new(&once.after, Input::Fired(RaftTimer::Reconfigure)).after;
     let appended = Taken::new(&twice, Input::Fired(RaftTimer::Append));
     assert_eq!(appended.after.configuration().len(), 2);
-    appended.breaks("a change that a leader appends", |it| it.before.configuration.0 = Index(2));
+    appended.breaks("that it has proposed", |it| it.before = leader);
 }

@@ -34,7 +34,8 @@ impl RecordClient {
         &mut self,
         lock: LockId,
         LeaseRecord { version, holder, .. }: LeaseRecord,
-        (is_done, repeated): (bool, bool),
+        is_done: bool,
+        repeated: bool,
         fx: &mut Effects<Self>,
     ) {
         // A renewal that was in flight has changed the version.

@@ -37,10 +37,11 @@ impl RecordClient {
             Input::Command(Command::Acquire { locks }) => self.lock(locks.only(), fx),
             Input::Command(Command::Release { lock }) => self.unlock(lock, fx),
             Input::Message {
-                body: RecordMessage::Record(lock, record, Some(answered)), ..
+                body: RecordMessage::Record(lock, record, Some((write, is_done))),
+                ..
             } => {
                 self.is_reset = false;
-                self.written(lock, record, answered, fx);
+                self.written(lock, record, write, is_done, fx);
             }
             Input::Message { body: RecordMessage::Verified(lock, holder, matches), .. } => {
                 self.is_reset = false;
@@ -124,7 +125,8 @@ impl RecordClient {
         &mut self,
         lock: LockId,
         LeaseRecord { version, holder, .. }: LeaseRecord,
-        (write, is_done): (ConditionalWrite, bool),
+        write: ConditionalWrite,
+        is_done: bool,
         fx: &mut Effects<Self>,
     ) {
         if self.pending_request(lock) != Some(RecordMessage::Write(lock, write)) {

@@ -63,6 +63,6 @@ impl RedlockClient {
             }
         };
         let serial = ballot.serial;
-        self.hear(server, &RedisReply { value: self.value(serial), answer, ..*reply }, fx);
+        self.on_reply(server, &RedisReply { value: self.value(serial), answer, ..*reply }, fx);
     }
 }

@@ -27,7 +27,7 @@ fn take(before: &Redis, input: &InputOf<Redis>) -> (Redis, Effects<Redis>) {
 }
 
 #[track_caller]
-fn assert_breaks(rule: &str, step: Step<'_, Redis>) {
+fn assert_violates(rule: &str, step: Step<'_, Redis>) {
     let broken = broken_rule(&step);
     assert!(broken.is_some_and(|broken| broken.contains(rule)), "{broken:?}");
 }
@@ -41,11 +41,11 @@ fn a_grant_needs_a_synced_write() {
         kept
     };
     let unsynced = without(|it| matches!(it, Effect::Sync));
-    assert_breaks("is synced", Step::new(&empty(), &acquire(1), &after, &unsynced));
+    assert_violates("is synced", Step::new(&empty(), &acquire(1), &after, &unsynced));
     let unwritten = without(|it| matches!(it, Effect::Write(_)));
-    assert_breaks("a grant reports", Step::new(&empty(), &acquire(1), &after, &unwritten));
+    assert_violates("a grant reports", Step::new(&empty(), &acquire(1), &after, &unwritten));
     let silent = without(|_| true);
-    assert_breaks("writes every change", Step::new(&empty(), &acquire(1), &after, &silent));
+    assert_violates("writes every change", Step::new(&empty(), &acquire(1), &after, &silent));
 }
 
 #[test]
@@ -53,8 +53,8 @@ fn a_grant_needs_a_free_lock_and_a_new_token() {
     let (held, _) = take(&empty(), &acquire(2));
     let (released, _) = take(&held, &request(2, RedisCommand::DelIfMine));
     let (after, effects) = take(&empty(), &acquire(1));
-    assert_breaks("only if the lock is free", Step::new(&held, &acquire(1), &after, &effects));
-    assert_breaks("above the counter", Step::new(&released, &acquire(1), &after, &effects));
+    assert_violates("only if the lock is free", Step::new(&held, &acquire(1), &after, &effects));
+    assert_violates("above the counter", Step::new(&released, &acquire(1), &after, &effects));
 }
 
 #[test]
@@ -62,5 +62,5 @@ fn a_release_needs_the_value_of_the_key() {
     let (held, _) = take(&empty(), &acquire(1));
     let (after, effects) = take(&held, &request(1, RedisCommand::DelIfMine));
     let foreign = request(2, RedisCommand::DelIfMine);
-    assert_breaks("its own request", Step::new(&held, &foreign, &after, &effects));
+    assert_violates("its own request", Step::new(&held, &foreign, &after, &effects));
 }

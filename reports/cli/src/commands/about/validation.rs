@@ -1,8 +1,8 @@
 //! The evidence for a product's profile, as `about` prints it.
 
 use super::profile::Section;
+use locklab_limits::validation::{Difference, Evidence, status};
 use locklab_protocols::profiles::Product;
-use locklab_scenarios::validation::{Difference, Evidence, status};
 use std::collections::BTreeMap;
 
 /// Returns the product's status, and what the comparison with the real product found.

@@ -4,7 +4,8 @@ use crate::error::CliError;
 use crate::output;
 use clap::{Args, ValueEnum};
 use locklab_formats::exit::Exit;
-use locklab_scenarios::real::{self as host, Adapter, PackageSource, Recipe};
+use locklab_real as host;
+use locklab_real::{Adapter, PackageSource, Recipe};
 use std::collections::BTreeSet;
 use std::env;
 
@@ -73,24 +74,21 @@ impl Requirements {
         let recipes = servers.into_iter().map(|name| host::recipe(name).map_err(CliError::asked));
         let recipes = recipes.collect::<Result<Vec<_>, _>>()?;
         let detected = [("apt-get", Manager::Apt), ("brew", Manager::Brew)];
-        let detected = detected.into_iter().find(|(program, _)| is_on_path(program));
+        let detected = detected.into_iter().find(|(program, _)| which::which(program).is_ok());
         let system = System {
             manager: self.manager.or(detected.map(|found| found.1)).unwrap_or(Manager::Conda),
-            has_sudo: is_on_path("sudo"),
+            has_sudo: which::which("sudo").is_ok(),
             in_python_environment: ["VIRTUAL_ENV", "CONDA_PREFIX"]
                 .iter()
                 .any(|name| env::var_os(name).is_some()),
-            has_npm: is_on_path("npm"),
-            conda: ["micromamba", "mamba", "conda"].into_iter().find(|tool| is_on_path(tool)),
+            has_npm: which::which("npm").is_ok(),
+            conda: ["micromamba", "mamba", "conda"]
+                .into_iter()
+                .find(|tool| which::which(tool).is_ok()),
         };
         output::print(&script(&adapters, &recipes, &system));
         Ok(Exit::Fine)
     }
-}
-
-fn is_on_path(program: &str) -> bool {
-    let path = env::var_os("PATH").unwrap_or_default();
-    env::split_paths(&path).any(|directory| directory.join(program).is_file())
 }
 
 fn script(adapters: &[Adapter], recipes: &[Recipe], system: &System) -> String {

@@ -1,13 +1,14 @@
 //! `locklab check --out`: saves counterexamples as artifacts that the simulator can replay.
 
 use crate::output;
+use crate::output::FindingDirectory;
+use locklab_contract::contract::Guarantee;
+use locklab_contract::text::UsageError;
 use locklab_formats::staging::{self, ClockRates, StagedRun};
 use locklab_models::{CheckOutcome, CheckReport, Limits, ModelCheck};
-use locklab_protocols::contract::{Guarantee, Protocol};
-use locklab_protocols::text::UsageError;
 use locklab_scenarios::artifact::Artifact;
 use locklab_scenarios::program;
-use locklab_scenarios::sim::fault::DiskLoss;
+use locklab_sim::fault::DiskLoss;
 use std::cell::LazyCell;
 use std::path::Path;
 
@@ -25,9 +26,18 @@ pub(super) fn write(folder: &Path, subject: &dyn ModelCheck, report: &CheckRepor
         }
         let text = match locks.entry(subject.protocol()).and_then(|entry| Ok((entry, staged?))) {
             Ok((entry, artifact)) => {
-                let folder = folder.join(&artifact.scenario.name);
-                output::write_folder(&folder, |folder| artifact.save(folder, entry));
-                format!("{guarantee} is also violated in the simulator: {}\n", folder.display())
+                let directory = FindingDirectory::choose(
+                    &folder.join(&artifact.scenario.name),
+                    Vec::new(),
+                    &[],
+                );
+                if !directory.write(|directory| artifact.save(directory, entry)) {
+                    continue;
+                }
+                format!(
+                    "{guarantee} is also violated in the simulator: {}\n",
+                    directory.path().display()
+                )
             }
             Err(why) => format!(
                 "the {guarantee} counterexample cannot be replayed in the simulator: {why}\n"
@@ -48,7 +58,6 @@ fn stage(
     let stage = staging::scenery(subject, guarantee, story);
     let protocol = subject.protocol();
     let run = StagedRun { protocol, guarantee, route, stage, rates: ClockRates::default() };
-    let loss =
-        if subject.system().lock.loses_disks() { DiskLoss::Wiped } else { DiskLoss::UnsyncedLost };
-    Some(staging::stage_with(&run, loss).map(|(artifact, _)| artifact))
+    let loss = if subject.system().loses_disks { DiskLoss::Wiped } else { DiskLoss::UnsyncedLost };
+    Some(staging::stage(&run, loss).map(|(artifact, _)| artifact))
 }

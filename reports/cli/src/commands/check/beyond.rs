@@ -2,15 +2,15 @@
 
 use super::{Check, Watch, artifacts};
 use indicatif::ProgressBar;
+use locklab_contract::contract::{Erased, Protocol};
+use locklab_contract::family::Description;
+use locklab_contract::model::{ModelConfig, ModelSize};
 use locklab_formats::checks::{CheckVerdict, CheckedConfiguration, FencingTable, ModelReport};
-use locklab_formats::terminal::many;
 use locklab_models::defaults::{
     are_derived, combined_models, derived_disk_loss, derived_models, walk_models, walk_steps,
 };
 use locklab_models::{CheckOutcome, Limits, ModelCheck};
-use locklab_protocols::contract::{Erased, Protocol};
-use locklab_protocols::family::Description;
-use locklab_protocols::model::{ModelConfig, ModelSize};
+use locklab_text::terminal::many;
 use rayon::prelude::*;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
@@ -79,7 +79,7 @@ impl Beyond<'_> {
                 self.check.phase_time(self.lock).map(|it| (it / 2).saturating_sub(clock.elapsed()));
             let watch = Watch {
                 budget,
-                ..Watch::new(self.check.quiet, (number, models.len()), self.lock.name)
+                ..Watch::new(self.check.quiet, number, models.len(), self.lock.name)
             };
             let found = watch.over(|progress| model.check(limits, progress), self.stop);
             if found.outcomes.iter().all(|(_, outcome)| *outcome == CheckOutcome::Stopped) {
@@ -104,7 +104,7 @@ impl Beyond<'_> {
     fn lose_a_disk(&mut self) {
         let Some(model) = derived_disk_loss(self.lock, self.size) else { return };
         let budget = self.check.phase_time(self.lock).map(|it| it / 6);
-        let watch = Watch { budget, ..Watch::new(self.check.quiet, (1, 1), self.lock.name) };
+        let watch = Watch { budget, ..Watch::new(self.check.quiet, 1, 1, self.lock.name) };
         let limits = Limits { threads: 1, breadth: DEEPER_STATES / 4, states: 1 };
         let found = watch.over(|progress| model.check(limits, progress), self.stop);
         let checked = CheckedConfiguration::of(&model, &found);
@@ -142,7 +142,7 @@ impl Beyond<'_> {
     /// Shares a number of steps among models, and returns how many were taken.
     fn walk_in(&mut self, models: &[ModelConfig<Erased>], steps: u64) -> u64 {
         let Some(steps) = steps.checked_div(models.len() as u64) else { return 0 };
-        let watch = Watch::new(self.check.quiet, (1, 1), self.lock.name);
+        let watch = Watch::new(self.check.quiet, 1, 1, self.lock.name);
         watch.bar.set_message("walking beyond the bounds");
         let time = self.check.phase_time(self.lock).map(|it| it / 2);
         let has_time = || time.is_none_or(|time| watch.bar.elapsed() < time);

@@ -1,24 +1,25 @@
 //! `locklab check` without `--timed` or `--walk`: the fencing theorem and the locks' configurations.
 
 use super::beyond::Beyond;
-use super::{Check, Watch, artifacts, chosen};
+use super::{Check, Watch, algorithm_of, artifacts, chosen};
 use crate::error::CliError;
 use crate::output::{self, Output, note};
 use crate::stop::on_ctrl_c;
+use locklab_contract::contract::Protocol;
+use locklab_contract::family::Description;
+use locklab_contract::model::ModelSize;
 use locklab_formats::checks::{CheckedConfiguration, FencingTable, ModelReport, THEOREM, page};
 use locklab_formats::exit::Exit;
-use locklab_formats::terminal::Terminal;
 use locklab_models::ModelCheck;
-use locklab_models::fencing::{FencingModel, Premise};
-use locklab_protocols::contract::Protocol;
-use locklab_protocols::family::Description;
-use locklab_protocols::model::ModelSize;
+use locklab_models::fencing::{FencingModel, Premise, storage_check};
 use locklab_scenarios::program;
+use locklab_scenarios::scenario::Scenario;
+use locklab_text::terminal::Terminal;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 const LEGEND: &str = "The fencing column shows whether checking tokens on reads and writes prevents \
-    lost updates. Each lock is checked in several configurations. The states column is their total. \
+    lost updates, and the liveness column whether every call completes once faults stop. Each lock is checked in several configurations. The states column is their total. \
     The clients, acquires and faults columns show the bounds of one main configuration; \
     counterexamples may come from other configurations, or from random walks beyond all bounds. \
     No disk is lost unless a note says so. \
@@ -37,6 +38,17 @@ fn has_tokens(locks: &[Description], subject: &dyn ModelCheck) -> Option<bool> {
     let lock = locks.iter().find(|lock| lock.name == subject.protocol())?;
     let default = lock.build.and_then(|build| build(lock, &Default::default(), None).ok());
     Some(default.as_ref().unwrap_or(subject.system().lock).semantics().fenced)
+}
+
+/// Reports a storage that loses updates. Not every lock has a model in which that shows.
+fn check_storage(table: &mut FencingTable, report: &mut ModelReport) {
+    let (model, found) = storage_check();
+    if found.counterexample.is_some() {
+        let checked = CheckedConfiguration::of_theorem(model, found);
+        table.add_theorem(model, &checked);
+        table.add_broken_storage();
+        report.checks.push(checked);
+    }
 }
 
 /// The instances of the theorem and the configurations to check.
@@ -71,7 +83,7 @@ impl Check {
         let mut report = ModelReport::default();
         let mut table = FencingTable::default();
         let watch = |report: &ModelReport, name| {
-            Watch::new(self.quiet, (report.checks.len() + 1, total), name)
+            Watch::new(self.quiet, report.checks.len() + 1, total, name)
         };
         for model in instances.iter().take_while(|_| is_running()) {
             let found = watch(&report, THEOREM).over(|_| model.check(), &stop);
@@ -98,6 +110,10 @@ impl Check {
             Beyond { check: self, lock, size, stop: &stop, table: &mut table, report: &mut report }
                 .run();
         }
+        if !checks.is_empty() && is_running() {
+            check_storage(&mut table, &mut report);
+        }
+        self.name_products(&mut table);
         if !is_running() {
             // A row would claim more than the finished configurations show.
             report.checks.iter().for_each(|checked| self.print_page(checked, terminal));
@@ -119,6 +135,23 @@ impl Check {
         }
         output::print(&format!("{}\n", report.summary()));
         Ok(report.exit())
+    }
+
+    /// Gives each named product without tokens its own row, because fencing does not apply to it.
+    fn name_products(&self, table: &mut FencingTable) {
+        let names = self.locks();
+        let named = names.iter().filter_map(|name| program::locks().entry(name).ok());
+        let (tokenless, others): (Vec<_>, Vec<_>) = named.partition(|lock| {
+            lock.product().is_some() && !lock.build(&Scenario::default()).semantics().fenced
+        });
+        for product in &tokenless {
+            table.add_product_without_tokens(product.name(), algorithm_of(product));
+        }
+        for algorithm in tokenless.into_iter().map(algorithm_of) {
+            if others.iter().all(|lock| algorithm_of(lock) != algorithm) {
+                table.remove(algorithm);
+            }
+        }
     }
 
     /// Prints the table, then the unexpected results, or all of them with `--details`.

@@ -4,10 +4,10 @@ use super::{Check, Watch};
 use crate::error::CliError;
 use crate::output::{self, Output, note};
 use crate::stop::on_ctrl_c;
+use locklab_contract::contract::{Guarantee, Protocol};
 use locklab_formats::checks::moves_with_permits;
 use locklab_formats::exit::Exit;
 use locklab_models::{ModelCheck, SearchProgress, WalkLimits, WalkReport};
-use locklab_protocols::contract::{Guarantee, Protocol};
 use serde::Serialize;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -126,11 +126,11 @@ impl Check {
         let checks: Vec<&dyn ModelCheck> =
             checks.iter().map(AsRef::as_ref).filter(some_hold).collect();
         let most = self.walks.unwrap_or(u64::MAX);
-        let walks = WalkLimits { seed: self.seed, most, longest: LONGEST };
+        let walks = WalkLimits { seed: self.seed, max: most, longest: LONGEST };
         let mut report = WalksReport { schema: SCHEMA, seed: self.seed, walks: Vec::new() };
         for (place, subject) in checks.iter().enumerate() {
-            let place = (place + 1, checks.len());
-            let watch = Watch::new(self.quiet, place, subject.protocol()).of_walks(self.walk);
+            let watch = Watch::new(self.quiet, place + 1, checks.len(), subject.protocol())
+                .of_walks(self.walk);
             let walk = |progress: &mut dyn FnMut(SearchProgress) -> bool| {
                 subject.walk(walks, &mut |walked| {
                     let moves = usize::try_from(walked.moves).unwrap_or(usize::MAX);

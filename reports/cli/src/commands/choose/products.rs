@@ -1,11 +1,11 @@
 //! Resolves the products that a user has to the locks that `choose` considers.
 
 use crate::error::CliError;
-use locklab_formats::advice::{Requirements, WorkloadKind, compared_locks};
+use locklab_limits::advice::{Requirements, WorkloadKind, compared_locks};
 use locklab_protocols::profiles::{self, Product};
 use locklab_scenarios::program;
 use locklab_scenarios::registry::RegisteredLock;
-use locklab_scenarios::sim::names::{nearest, unknown};
+use locklab_sim::names::{nearest, unknown};
 use std::collections::BTreeSet;
 
 type Locks = Vec<&'static RegisteredLock>;

@@ -2,10 +2,10 @@
 
 use super::products::{imply_a_replica, selected_by, servers};
 use crate::error::CliError;
-use locklab_formats::advice::{Requirements, WorkloadKind};
-use locklab_formats::terminal::Terminal;
-use locklab_formats::visible::one_line;
-use locklab_scenarios::sim::text::parse_duration;
+use locklab_contract::text::parse_duration;
+use locklab_limits::advice::{Requirements, WorkloadKind};
+use locklab_text::terminal::Terminal;
+use locklab_text::visible::one_line;
 use std::io::{BufRead, Write};
 use std::time::Duration;
 

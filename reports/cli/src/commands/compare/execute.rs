@@ -3,11 +3,11 @@
 use super::plan::{Plan, Scope};
 use crate::error::CliError;
 use crate::runs::{self, questions};
-use locklab_formats::advice::LimitTable;
-use locklab_formats::outcomes::{Election, SearchedReport, Searches};
+use locklab_contract::application::Purpose;
+use locklab_formats::outcomes::{Election, Searches};
 use locklab_formats::report::{Report, ReportContext};
-use locklab_protocols::application::Purpose;
-use locklab_scenarios::leadership::longest_gap;
+use locklab_limits::advice::LimitTable;
+use locklab_limits::leadership::longest_gap;
 use locklab_scenarios::questions::Setup;
 use locklab_scenarios::scenario::Scenario;
 use rayon::prelude::*;
@@ -30,7 +30,7 @@ impl Plan {
         limits: Option<LimitTable>,
         wants_stories: bool,
         stop: &AtomicBool,
-    ) -> Result<SearchedReport, CliError> {
+    ) -> Result<Report, CliError> {
         let Self { registry, scenarios, calls, .. } = self;
         let mut suite = runs::suite(registry, scenarios, self.seeds);
         if let Some(pairs) = &self.pairs {
@@ -51,7 +51,7 @@ impl Plan {
             Scope::Scenarios => self.measure_elections(stop),
             Scope::ManyLocks | Scope::AllLocks => None,
         };
-        Ok(SearchedReport::new(report, searches))
+        Ok(report.with_searches(searches))
     }
 
     fn search(

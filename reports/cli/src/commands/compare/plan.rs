@@ -7,16 +7,16 @@ use crate::options::named::{self, Chosen, library, product_notes};
 use crate::options::require::Required;
 use crate::output::{Format, note};
 use crate::runs::{Pairs, questions};
-use locklab_formats::ReplayCommands;
-use locklab_formats::deployment::options;
 use locklab_formats::merge::Shard;
 use locklab_formats::outcomes::Sweep;
 use locklab_formats::report::{ReportShard, Seeds};
-use locklab_formats::terminal::many;
+use locklab_limits::deployment::options;
 use locklab_scenarios::deployment::Usage;
 use locklab_scenarios::questions::COST;
 use locklab_scenarios::registry::Registry;
+use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::{LEASE, Scenario};
+use locklab_text::terminal::many;
 
 /// How many times as long the user's numbers may make a scenario that runs beside the table.
 const MAX_GROWTH: u32 = 5;
@@ -108,10 +108,8 @@ impl Compare {
             true => deployment::put_into(scenarios, &plan.registry, &mut calls)?,
             false => scenarios,
         };
-        let Chosen { registry, mut scenarios, left_out } = named::those_that_meet(
-            (plan.registry.clone(), has_named_locks),
-            (scenarios, are_named),
-        )?;
+        let Chosen { registry, mut scenarios, left_out } =
+            named::those_that_meet(plan.registry.clone(), has_named_locks, scenarios, are_named)?;
         if !are_named {
             let is_beside_table = plan.scope == Scope::Table && self.format != Format::Details;
             let max_growth = if is_beside_table { MAX_GROWTH } else { u32::MAX };

@@ -4,13 +4,13 @@ use super::plan::Scope;
 use crate::error::CliError;
 use crate::options::named::{self, library};
 use crate::options::{deployment, overrides};
-use locklab_formats::ReplayCommands;
+use locklab_contract::text::{UsageError, parse_duration};
 use locklab_formats::outcomes::Sweep;
-use locklab_protocols::text::parse_duration;
 use locklab_scenarios::deployment::Deployment;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
-use locklab_scenarios::scenario::{LEASE, OwnNumbers};
+use locklab_scenarios::replay_commands::ReplayCommands;
+use locklab_scenarios::scenario::{LEASE, Overrides};
 use std::collections::BTreeSet;
 use std::str::FromStr;
 
@@ -27,9 +27,9 @@ pub(super) struct Vary {
 }
 
 impl FromStr for Vary {
-    type Err = String;
+    type Err = UsageError;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, UsageError> {
         let parts = text.split_once('=').filter(|(_, values)| !values.contains('='));
         let (key, values) =
             parts.ok_or("write one key and its values, as in `lease=5s,10s,30s`")?;
@@ -37,7 +37,9 @@ impl FromStr for Vary {
         if BTreeSet::from_iter(&values).len() < values.len()
             || !(2..=MAX_VALUES).contains(&values.len())
         {
-            return Err(format!("list 2 to {MAX_VALUES} different values, separated by commas"));
+            return Err(
+                format!("list 2 to {MAX_VALUES} different values, separated by commas").into()
+            );
         }
         Ok(Self { key: key.trim().replace("clock_rate", "clock-rate"), values })
     }
@@ -104,7 +106,8 @@ impl Vary {
     fn with_option(&self, lock: &RegisteredLock, value: &str) -> Result<RegisteredLock, String> {
         let shared = lock.deployment();
         let numbers = self.numbers(shared.numbers().clone(), value)?;
-        let own = Deployment::new(shared.file().cloned(), numbers, shared.placement().clone())?;
+        let own = Deployment::new(shared.file().cloned(), numbers, shared.placement().clone())
+            .map_err(|error| error.to_string())?;
         let option = format!("--{} {}", self.key, ReplayCommands::quote(value));
         let label = format!("{} {option}", lock.name());
         let arguments = format!("--protocol {} {option}", ReplayCommands::quote(lock.name()));
@@ -112,7 +115,7 @@ impl Vary {
         Ok(lock.deployed(&own).labelled(label))
     }
 
-    fn numbers(&self, mut numbers: OwnNumbers, value: &str) -> Result<OwnNumbers, String> {
+    fn numbers(&self, mut numbers: Overrides, value: &str) -> Result<Overrides, String> {
         let was_set = match &*self.key {
             "hold" => numbers.hold.replace(parse_duration(value)?).is_some(),
             "rtt" => numbers.round_trip.replace(parse_duration(value)?).is_some(),

@@ -6,9 +6,9 @@ use crate::input::read_text;
 use crate::options::overrides::options;
 use crate::output::{self, Output};
 use locklab_formats::envelope::{EnvelopeState, ProbeKey};
-use locklab_scenarios::envelope::{Probe, ScalableFault};
+use locklab_limits::envelope::{Probe, ScalableFault};
 use locklab_scenarios::registry::{RegisteredLock, Registry};
-use locklab_scenarios::scenario::{OwnNumbers, Scenario};
+use locklab_scenarios::scenario::{Overrides, Scenario};
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
@@ -20,7 +20,7 @@ const SAVE_EVERY: u64 = 500;
 /// The probe of each amount, in memory and in a file.
 pub(super) struct ProbeStore {
     file: Option<Output>,
-    numbers: OwnNumbers,
+    numbers: Overrides,
     inside: Mutex<StoreInner>,
 }
 
@@ -34,8 +34,10 @@ impl ProbeStore {
     /// Loads the state file, if there is one.
     pub(super) fn open(
         path: Option<&Path>,
-        (first_seed, seeds): (u64, u64),
-        (numbers, adapter_options): (OwnNumbers, &str),
+        first_seed: u64,
+        seeds: u64,
+        numbers: Overrides,
+        adapter_options: &str,
     ) -> Result<Self, CliError> {
         let mut state = EnvelopeState::new(first_seed, seeds);
         state.numbers = options(&numbers) + adapter_options;
@@ -58,7 +60,7 @@ impl ProbeStore {
                 false => state = known,
             }
         }
-        let file = path.map(Output::anew).transpose()?;
+        let file = path.map(Output::updating).transpose()?;
         Ok(Self { file, numbers, inside: Mutex::new(StoreInner { state, unwritten: 0 }) })
     }
 

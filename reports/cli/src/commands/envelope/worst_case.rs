@@ -6,25 +6,25 @@
 
 use crate::options::overrides::conditions;
 use crate::output::{self, note};
-use locklab_formats::ReplayCommands;
-use locklab_formats::advice::LimitTable;
 use locklab_formats::envelope::EnvelopeRow;
-use locklab_scenarios::envelope::ScalableFault;
-use locklab_scenarios::limits::{
+use locklab_limits::advice::LimitTable;
+use locklab_limits::envelope::ScalableFault;
+use locklab_limits::limits::{
     Baseline, Conditions, Hazard, LibrarySearch, Limit, LimitSearch, NotTested, SHORT_JOB,
 };
 use locklab_scenarios::registry::RegisteredLock;
-use locklab_scenarios::scenario::{OwnNumbers, Scenario};
-use locklab_scenarios::sim::runs_are_stopped;
+use locklab_scenarios::replay_commands::ReplayCommands;
+use locklab_scenarios::scenario::{Overrides, Scenario};
+use locklab_sim::runs_are_stopped;
 use std::time::Duration;
 
 /// Returns the overrides for the sampled runs. A job uses up a lease that is not renewed, so their
 /// jobs must be no longer than those of the search.
 pub(super) fn sampled_conditions(
-    overrides: &OwnNumbers,
+    overrides: &Overrides,
     fault: ScalableFault,
     entry: &RegisteredLock,
-) -> OwnNumbers {
+) -> Overrides {
     let mut sampled = conditions(overrides, fault);
     let is_fixed = || entry.has_lease() && !entry.build(&Scenario::default()).semantics().renews;
     if fault == ScalableFault::Pause && sampled.hold.is_none() && is_fixed() {
@@ -37,7 +37,7 @@ pub(super) fn sampled_conditions(
 pub(super) fn tighten(
     row: &mut EnvelopeRow,
     entry: &RegisteredLock,
-    overrides: &OwnNumbers,
+    overrides: &Overrides,
     seed: u64,
     quiet: bool,
 ) -> Option<()> {
@@ -50,7 +50,7 @@ pub(super) fn tighten(
     };
     let Some(sampled) = row.tolerates else { return Some(()) };
     let conditions = Conditions::from(overrides);
-    let limit = if !LibrarySearch::applies_to(entry) {
+    let limit = if !entry.is_real_library() {
         let search = LimitSearch::new(entry, &conditions, seed..seed + 1);
         search.and_then(|search| match search.baseline()? {
             Baseline::Overlaps(_) => {
@@ -96,7 +96,7 @@ pub(super) fn tighten(
         }
     }
     row.tolerates = Some(simulated);
-    let system = OwnNumbers { lease: overrides.lease.or(entry.default_lease()), ..*overrides };
+    let system = Overrides { lease: overrides.lease.or(entry.default_lease()), ..*overrides };
     let applies = matches!(hazard, Hazard::Pause | Hazard::Partition);
     let known = applies.then(|| LimitTable::known_limit(entry.name(), hazard, &system)).flatten();
     if let Some((limit, run)) = known.filter(|(limit, _)| *limit < simulated) {

@@ -1,38 +1,9 @@
 //! The paths of scenario files in a baseline. They are stored relative to the baseline, so that
 //! the gate works from any directory.
 
-use crate::output;
 use locklab_formats::gate::Baseline;
-use locklab_formats::visible::visible_path;
 use std::iter::repeat_n;
 use std::path::{Component, Path, PathBuf};
-
-/// Makes the paths of a baseline that was read from `file` relative to the working directory.
-pub(super) fn resolve(baseline: &mut Baseline, file: &Path) {
-    for stored in baseline.scenarios.iter_mut().filter_map(|scenario| scenario.path.as_mut()) {
-        let beside = directory(file).join(&stored);
-        let here = Path::new(stored);
-        let beside_name = visible_path(&beside);
-        let here_name = visible_path(here);
-        // Earlier releases stored the path as it was typed, relative to the working directory.
-        if here.is_file() && !beside.exists() {
-            output::tell(&format!(
-                "warning: `{beside_name}` does not exist; using `{here_name}` from the working directory\n\
-                 help: `gate --update` stores the path relative to the baseline"
-            ));
-            continue;
-        }
-        if here.is_file()
-            && beside.is_file()
-            && std::fs::read(here).ok() != std::fs::read(&beside).ok()
-        {
-            output::tell(&format!(
-                "warning: using `{beside_name}`, not `{here_name}`: paths in a baseline are relative to the baseline"
-            ));
-        }
-        *stored = beside.to_string_lossy().into_owned();
-    }
-}
 
 /// Makes the paths of a baseline that will be written to `file` relative to that file.
 ///
@@ -62,7 +33,7 @@ pub(super) fn make_relative(
 }
 
 /// The directory of a file; empty for the working directory.
-fn directory(file: &Path) -> &Path {
+pub(super) fn directory(file: &Path) -> &Path {
     file.parent().unwrap_or(Path::new(""))
 }
 

@@ -1,22 +1,19 @@
 //! The runs that the gate makes: those of its baseline, and further seeds where it needs them.
 
 use crate::error::CliError;
+use crate::ignored;
 use crate::options::named::{self, library};
 use crate::output::{self, note};
 use crate::runs::{self, Pairs, questions};
-use locklab_formats::ReplayCommands;
-use locklab_formats::gate::{Baseline, Syncs, suspects};
+use locklab_comparison::suite::{Comparison, Suite};
+use locklab_formats::gate::{Baseline, MAX_RUNS, suspects};
 use locklab_formats::report::{Report, ReportContext, Seeds};
-use locklab_formats::terminal::many;
 use locklab_scenarios::program;
-use locklab_scenarios::questions::COST;
 use locklab_scenarios::registry::Registry;
+use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::suite::{Comparison, Suite};
+use locklab_text::terminal::many;
 use std::sync::atomic::AtomicBool;
-
-/// The number of runs after which a simulated lock is no longer suspected.
-const MAX_RUNS: u64 = 60;
 
 /// Runs locks for the gate. If `stop` is set, its results are incomplete.
 pub(super) struct Runner<'a> {
@@ -46,7 +43,7 @@ impl Runner<'_> {
         pairs.extend(recorded.map(|pair| (pair.protocol.clone(), pair.scenario.clone())));
         let suite = runs::suite(&self.registry, &scenarios, seeds).only_pairs(&pairs);
         let found = runs::run_suite(self.stop, suite, self.quiet);
-        self.report(&found, &scenarios, seeds, &calls)
+        Report { recorded_gaps: ignored::gaps(), ..self.report(&found, &scenarios, seeds, &calls) }
     }
 
     /// Runs all of the report's seeds on the pairs that stopped early. The old code cannot be rerun
@@ -60,14 +57,9 @@ impl Runner<'_> {
     }
 
     /// Runs more seeds on the pairs that may have become worse.
-    pub(super) fn examine(
-        &self,
-        baseline: &Baseline,
-        syncs: &Syncs,
-        report: &mut Report,
-    ) -> Result<(), CliError> {
+    pub(super) fn examine(&self, baseline: &Baseline, report: &mut Report) -> Result<(), CliError> {
         for runs in [report.seeds.count.max(Seeds::USUAL), MAX_RUNS] {
-            let mut pairs = suspects(baseline, syncs, report).map_err(CliError::asked)?;
+            let mut pairs = suspects(baseline, report).map_err(CliError::asked)?;
             pairs.retain(|(lock, _)| runs <= Seeds::USUAL || !library::is_library(lock));
             if !self.extend(report, &pairs, runs, "that may have become worse")? {
                 break;
@@ -134,18 +126,4 @@ pub(super) fn simulated_locks(report: &Report) -> Result<Registry, CliError> {
     let names = report.protocols.iter().map(|lock| &lock.name);
     let known = Vec::from_iter(names.filter(|name| program::locks().entry(name).is_ok()));
     program::locks().only(&known).map_err(CliError::asked)
-}
-
-/// Version 0.2.0 gave a library's scenarios to the simulated locks beside it. Its baselines list
-/// those pairs, which a default comparison no longer has.
-pub(super) fn drop_retired_pairs(baseline: &mut Baseline, report: &Report) {
-    let has = |lock: &str, scenario: &str| {
-        report.measures.iter().any(|row| row.protocol == lock && row.scenario == scenario)
-    };
-    baseline.pairs.retain(|pair| {
-        let is_retired = questions::is_only_for_libraries(&pair.scenario)
-            && !library::is_library(&pair.protocol)
-            && has(&pair.protocol, COST);
-        !is_retired || has(&pair.protocol, &pair.scenario)
-    });
 }

@@ -1,21 +1,22 @@
 //! The gate's searches of the user's own locks, which are those of `cargo test`.
 
 use crate::output::{note, progress};
-use locklab_formats::ReplayCommands;
-use locklab_formats::gate::{Finding, Findings, GateVerdict};
+use locklab_contract::contract::Guarantee;
+use locklab_formats::gate::{Finding, GateVerdict};
 use locklab_formats::report::Report;
-use locklab_protocols::contract::Guarantee;
 use locklab_scenarios::program;
 use locklab_scenarios::questions::COST;
 use locklab_scenarios::registry::RegisteredLock;
+use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::search::standard::{Failure, Outcome, SEED, Scope, default_runs};
 use rayon::prelude::*;
+use std::collections::BTreeSet;
 
 /// The searches of one gate.
 pub(super) struct Searches<'a> {
     /// The findings of the baseline.
-    pub(super) accepted: &'a Findings,
+    pub(super) accepted: Option<&'a BTreeSet<Finding>>,
     pub(super) required: &'a [Guarantee],
     /// Whether the results become the new baseline.
     pub(super) is_update: bool,
@@ -24,8 +25,12 @@ pub(super) struct Searches<'a> {
 
 impl Searches<'_> {
     /// Searches each such lock whose report has all built-in scenarios. Adds the changes to the
-    /// verdict, and returns all findings.
-    pub(super) fn run(&self, report: &Report, verdict: &mut GateVerdict<'_>) -> Findings {
+    /// verdict, and returns the findings for a new baseline; `None` if nothing was searched.
+    pub(super) fn run(
+        &self,
+        report: &Report,
+        verdict: &mut GateVerdict<'_>,
+    ) -> Option<BTreeSet<Finding>> {
         let locks = report.protocols.iter().filter_map(|it| program::locks().entry(&it.name).ok());
         let locks = locks.filter(|lock| lock.is_own() && has_default_scenarios(report, lock));
         let locks = locks.filter(|lock| !lock.build(&Scenario::default()).promises().is_empty());
@@ -37,7 +42,7 @@ impl Searches<'_> {
         let outcomes: Vec<_> = outcomes.inspect(|_| bar.inc(1)).collect();
         bar.finish_and_clear();
 
-        let mut findings = Findings::default();
+        let mut findings: Option<BTreeSet<Finding>> = None;
         for ((lock, scope), outcome) in searches.into_iter().zip(outcomes) {
             let mut found = Vec::new();
             match outcome {
@@ -51,27 +56,30 @@ impl Searches<'_> {
                         &format!("{} is not tested in `{}`: {why}", lock.name(), scope.name()),
                     );
                 }
-                Outcome::Failed(failures) => {
-                    for failure in failures {
-                        let finding = Finding::new(lock.name(), scope.name(), failure.guarantee);
-                        if !found.contains(&finding) {
-                            let replay = replay(lock, scope, &failure);
-                            verdict.add_finding(&finding, self.accepted, self.required, replay);
-                            found.push(finding);
-                        }
+                Outcome::Failed(mut failures) => {
+                    failures.sort_by_key(|failure| failure.guarantee);
+                    for same in failures.chunk_by(|one, other| one.guarantee == other.guarantee) {
+                        let finding = Finding::new(lock.name(), scope.name(), same[0].guarantee);
+                        let excuse = finding.excuse(self.accepted, lock, same);
+                        verdict.add_finding(
+                            &finding,
+                            excuse,
+                            self.required,
+                            replay(lock, scope, &same[0]),
+                        );
+                        found.extend(self.is_update.then(|| finding.with_cause(lock, same)));
                     }
                 }
             }
-            findings.record(found);
+            findings.get_or_insert_default().extend(found);
         }
         findings
     }
 
     fn search(&self, lock: &RegisteredLock, scope: Scope) -> Outcome {
         let is_known = |guarantee| {
-            self.is_update
-                || !self.accepted.are_recorded()
-                || self.accepted.contains(&Finding::new(lock.name(), scope.name(), guarantee))
+            let finding = Finding::new(lock.name(), scope.name(), guarantee);
+            self.is_update || self.accepted.is_none_or(|all| finding.among(all).is_some())
         };
         scope.search_beyond(lock, default_runs(lock), &is_known)
     }

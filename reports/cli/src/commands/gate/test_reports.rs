@@ -8,10 +8,10 @@ use locklab_formats::exit::Exit;
 use locklab_formats::gate::{TestGate, check_whole_test};
 use locklab_formats::junit::test_gate_junit;
 use locklab_formats::markdown::test_gate_markdown;
-use locklab_formats::terminal::Terminal;
-use locklab_formats::visible::{visible, visible_path};
 use locklab_scenarios::program;
-use locklab_scenarios::test_report::TestReport;
+use locklab_test_report::TestReport;
+use locklab_text::terminal::Terminal;
+use locklab_text::visible::{visible, visible_path};
 
 impl Gate {
     pub(super) fn compare_tests(
@@ -42,19 +42,26 @@ impl Gate {
         if let Some(why) = report.why_inconclusive().filter(|_| self.update) {
             return Err(CliError::Asked(format!("an inconclusive test is no baseline: {why}")));
         }
-        let updated = self.update.then(|| Output::anew(&self.baseline)).transpose()?;
+        let updated = self.update.then(|| Output::updating(&self.baseline)).transpose()?;
         let junit = self.junit.as_deref().map(Output::at).transpose()?;
         let markdown = self.markdown.as_deref().map(Output::at).transpose()?;
         let gate = TestGate::new(old.as_ref(), &report, required);
         let xml = test_gate_junit(&gate);
         let comment = test_gate_markdown(&gate);
-        for (file, text) in [(junit, &xml), (markdown, &comment), (updated, &input.text)] {
-            file.iter().for_each(|file| file.write(|to| to.write_all(text.as_bytes())));
+        for (file, text) in [(junit, &xml), (markdown, &comment)] {
+            if let Some(file) = file {
+                file.write(|to| to.write_all(text.as_bytes()));
+            }
         }
         let regressions = gate.regressions();
         let changes = self.changes(regressions, gate.other_changes(), terminal);
-        output::print(&(changes + &self.outcome(&gate.counts(), regressions)));
-        Ok(if self.update || regressions.is_empty() { Exit::Fine } else { Exit::Broken })
+        let exit = match updated.map(|file| file.write(|to| to.write_all(input.text.as_bytes()))) {
+            Some(false) => Exit::BadInput,
+            None if !regressions.is_empty() => Exit::Broken,
+            _ => Exit::Fine,
+        };
+        output::print(&(changes + &self.outcome(exit, &gate.counts(), regressions)));
+        Ok(exit)
     }
 }
 

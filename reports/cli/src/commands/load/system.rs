@@ -4,13 +4,15 @@ use super::{Load, topology};
 use crate::error::CliError;
 use crate::options::named::{self, product_notes};
 use crate::options::overrides::unfit;
-use locklab_formats::ReplayCommands;
+use locklab_limits::load::default_scenario;
 use locklab_scenarios::deployment::Usage;
-use locklab_scenarios::load::usual_scenario;
+use locklab_scenarios::input::read_toml;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
+use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::sim::network::Delay;
 use locklab_scenarios::story::span;
+use locklab_sim::network::Delay;
+use std::path::Path;
 
 impl Load {
     pub(super) fn locks(&self) -> Result<Registry, CliError> {
@@ -35,7 +37,7 @@ impl Load {
     pub(super) fn base_scenario(&self, registry: &Registry) -> Result<Scenario, CliError> {
         let mut scenario = match &self.scenario {
             Some(name) => named::scenario(name, registry, &mut ReplayCommands::default())?,
-            None => usual_scenario(),
+            None => default_scenario(),
         };
         let deployment = registry.deployment();
         if !deployment.is_empty() {
@@ -62,15 +64,17 @@ impl Load {
         let regions = &self.deployment.servers_in;
         if let Some(first) = regions.first() {
             let moved = topology(&scenario, first).and_then(|it| it.with_servers_in(regions));
-            scenario.network.topology = Some(moved.map_err(CliError::Asked)?);
+            scenario.network.topology = Some(moved.map_err(CliError::asked)?);
         }
         Ok(scenario)
     }
 
-    /// The servers of all products batch their syncs. A file can say otherwise.
+    /// Real servers batch their syncs. A file can say otherwise.
     pub(super) fn batches_syncs(&self, lock: &RegisteredLock, scenario: &Scenario) -> bool {
         let is_stated = lock.deployment().file().is_some_and(|file| file.sets("group_commit"));
-        scenario.group_commit || lock.product().is_some() && self.scenario.is_none() && !is_stated
+        let is_stated = is_stated || self.scenario.as_deref().is_some_and(states_group_commit);
+        let is_real = lock.product().is_some() || !lock.description().runs_on.is_empty();
+        scenario.group_commit || is_real && !is_stated
     }
 
     /// States the numbers on which the rates depend.
@@ -94,4 +98,11 @@ impl Load {
             scenario.workload.locks,
         )
     }
+}
+
+/// Returns true if the argument of `--scenario` is a file with this key.
+fn states_group_commit(scenario: &str) -> bool {
+    let file = Path::new(scenario);
+    let table = file.is_file().then(|| read_toml(file).ok()?.parse::<toml::Table>().ok());
+    table.flatten().is_some_and(|table| table.contains_key("group_commit"))
 }

@@ -40,7 +40,8 @@ impl<'a> Rows<'a> {
         jobs: &[Job<'_>],
         threads: usize,
         programs: &BTreeMap<usize, PathBuf>,
-        (bar, stop): (&ProgressBar, &AtomicBool),
+        bar: &ProgressBar,
+        stop: &AtomicBool,
     ) {
         let next = Mutex::new(jobs.iter());
         let busy = Mutex::new(BTreeSet::new());

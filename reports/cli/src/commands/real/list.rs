@@ -1,8 +1,8 @@
 //! `locklab real --list`: lists adapters and servers, and which are installed.
 
 use locklab_formats::tables::painted;
-use locklab_formats::terminal::{Terminal, TextStyle};
-use locklab_scenarios::real::{Site, adapters, recipes, scenarios};
+use locklab_real::{Site, adapters, recipes, scenarios};
+use locklab_text::terminal::{Terminal, TextStyle};
 
 /// Tables of adapters and servers.
 pub(super) fn listed(site: &Site, terminal: &Terminal) -> String {

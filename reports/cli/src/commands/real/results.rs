@@ -1,20 +1,22 @@
 //! The results of real runs: a report, and a table that compares them with the simulator.
 
 use super::Real;
-use locklab_formats::ReplayCommands;
+use locklab_contract::contract::Guarantee;
+use locklab_contract::goal::Goal;
+use locklab_driver::RealError;
 use locklab_formats::exit::Exit;
 use locklab_formats::report::{Report, ReportCell, ReportContext, ReportFailure, Seeds};
 use locklab_formats::tables::{complaints, painted, progress};
-use locklab_formats::terminal::{Terminal, TextStyle, percent};
-use locklab_protocols::contract::Guarantee;
-use locklab_protocols::spec::Goal;
+use locklab_real::series::{MadeRun, RealTask, pooled, predicted, simulated_as};
+use locklab_real::{FENCED, RealRun, UNFENCED, name_of};
+use locklab_scenarios::gap::Gap;
 use locklab_scenarios::judge::Cell;
 use locklab_scenarios::promise;
-use locklab_scenarios::real::series::{MadeRun, RealTask, pooled, predicted, simulated_as};
-use locklab_scenarios::real::{FENCED, RealError, RealRun, UNFENCED, name_of};
+use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::sim::RunOutcome;
 use locklab_scenarios::story::{self, ALL_TIME};
+use locklab_sim::RunOutcome;
+use locklab_text::terminal::{Terminal, TextStyle, percent};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The closest built-in lock, and its results if the scenario can be simulated.
@@ -77,20 +79,7 @@ impl Results {
                 Err(RealError::Stopped) => {}
                 Err(error) => all.failed.push(format!("{name} in {}: {error}", task.scenario.name)),
                 Ok(run) => {
-                    all.versions.insert(name.to_owned(), versions(run));
-                    all.notes.extend(run.notes.iter().map(|note| format!("{name}: {note}")));
-                    let served = |(_, outcome): &(Scenario, RunOutcome)| {
-                        outcome.goals.contains(&Goal::Granted)
-                    };
-                    let is_served = run.outcomes.iter().any(served);
-                    *all.was_granted.entry(name.to_owned()).or_default() |= is_served;
-                    if !run.interrupted && !is_served {
-                        all.notes.insert(format!(
-                            "{name}: no client acquired the lock in {}; check that the adapter \
-                             supports these servers",
-                            task.scenario.name
-                        ));
-                    }
+                    all.record_run(name, task, run);
                     for (scenario, outcome) in &run.outcomes {
                         let pair = (name.to_owned(), scenario.name.clone());
                         all.predict(&pair, task, scenario);
@@ -104,8 +93,13 @@ impl Results {
                         told.extend(broken(outcome).map(|guarantee| (pair.clone(), guarantee)));
                         if told.len() > known {
                             let story = story::excerpt(outcome, ALL_TIME);
-                            let names = (name, scenario.name.as_str());
-                            let failure = ReportFailure::of(outcome, &story, names, again.clone());
+                            let failure = ReportFailure::of(
+                                outcome,
+                                &story,
+                                name,
+                                &scenario.name,
+                                again.clone(),
+                            );
                             all.notes.extend(stall(&failure));
                             report.failures.push(failure);
                         }
@@ -113,8 +107,26 @@ impl Results {
                 }
             }
         }
+        let idle = all.was_granted.iter().filter(|(_, was_granted)| !**was_granted);
+        report.recorded_gaps.extend(idle.map(|(lock, _)| Gap::NoGrant { lock: lock.clone() }));
         all.report = report;
         all
+    }
+
+    /// Records the versions and notes of a run, and whether it granted the lock.
+    fn record_run(&mut self, name: &str, task: &RealTask, run: &RealRun) {
+        self.versions.insert(name.to_owned(), versions(run));
+        self.notes.extend(run.notes.iter().map(|note| format!("{name}: {note}")));
+        let served = |(_, outcome): &(Scenario, RunOutcome)| outcome.goals.contains(&Goal::Granted);
+        let is_served = run.outcomes.iter().any(served);
+        *self.was_granted.entry(name.to_owned()).or_default() |= is_served;
+        if !run.interrupted && !is_served {
+            self.notes.insert(format!(
+                "{name}: no client acquired the lock in {}; check that the adapter \
+                             supports these servers",
+                task.scenario.name
+            ));
+        }
     }
 
     fn predict(&mut self, pair: &(String, String), task: &RealTask, scenario: &Scenario) {
@@ -239,8 +251,7 @@ impl Results {
 
     pub(super) fn exit(&self) -> Exit {
         let failed = match (self.failed.is_empty(), self.report.runs()) {
-            (true, _) if self.was_granted.values().all(|it| *it) => Exit::Fine,
-            (true, _) => Exit::Undecided,
+            (true, _) => Exit::Fine,
             // No run finished, so the adapter or its servers do not work.
             (false, 0) => Exit::BadInput,
             (false, _) => Exit::Undecided,
@@ -315,7 +326,7 @@ fn failure_in_short(failure: &ReportFailure, terminal: &Terminal) -> String {
     let title = format!("{} in {}, on real servers", failure.protocol, failure.scenario);
     let mut page = format!("{}\n\n", terminal.paint(TextStyle::Bold, &title));
     for line in &failure.story {
-        let at = locklab_protocols::time::Time(line.at);
+        let at = locklab_contract::time::Time(line.at);
         let node = line.node.as_deref().unwrap_or_default();
         let paint = match line.mark.as_str() {
             "break" => TextStyle::Bad,

@@ -5,13 +5,13 @@ use crate::error::CliError;
 use crate::output::{self, note};
 use crate::runs::questions;
 use locklab_formats::outcomes::Example;
-use locklab_formats::terminal::Terminal;
+use locklab_limits::limits::Trial;
 use locklab_scenarios::deployment::Usage;
-use locklab_scenarios::limits::Trial;
 use locklab_scenarios::questions::{Case, Objective, Question, Setup, Stall, Subject, Worst};
 use locklab_scenarios::registry::{RegisteredLock, Registry};
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::story::span;
+use locklab_text::terminal::Terminal;
 use std::path::Path;
 use std::time::Duration;
 

@@ -2,11 +2,11 @@
 
 use super::{Pair, Run};
 use crate::output::{self, story_line};
-use locklab_formats::terminal::{Terminal, TextStyle};
-use locklab_formats::visible::one_line;
-use locklab_protocols::contract::Fencing;
+use locklab_contract::contract::Fencing;
 use locklab_scenarios::recorded_run::RecordedRun;
 use locklab_scenarios::story::{self, StoryDetail, StoryLine};
+use locklab_text::terminal::{Terminal, TextStyle};
+use locklab_text::visible::one_line;
 
 /// The number of bytes of a story that are printed at once.
 const PRINTED: usize = 1 << 16;
@@ -51,7 +51,7 @@ impl Run {
         if self.everything {
             let detail = StoryDetail::Everything;
             let within = pair.within.clone();
-            story::tell_each(run, detail, within, &mut |line| tell(&line));
+            story::write_each_line(run, detail, within, &mut |line| tell(&line));
         } else {
             story.iter().for_each(tell);
         }

@@ -2,23 +2,15 @@
 
 use super::Searched;
 use crate::output::heading;
+use locklab_contract::goal::Goal;
 use locklab_formats::summary::{ProtocolRow, Summary};
-use locklab_formats::terminal::{Terminal, percent};
-use locklab_protocols::spec::Goal;
 use locklab_scenarios::program;
-use locklab_scenarios::search::{
-    BrokenPromise, Feature, SearchCoverage, SearchFindings, chance_still_there,
-};
-use locklab_scenarios::sim::fault::FaultSpec;
+use locklab_scenarios::search::{BrokenPromise, Feature, SearchCoverage, chance_still_there};
+use locklab_sim::fault::FaultSpec;
+use locklab_text::terminal::{Terminal, percent};
 use std::fmt::Write as _;
 
-/// `stopped` is whether the search was interrupted, and how many runs were planned.
-pub(super) fn page(
-    searched: &Searched,
-    summary: &Summary,
-    stopped: (bool, Option<u64>),
-    terminal: &Terminal,
-) -> String {
+pub(super) fn page(searched: &Searched, summary: &Summary, terminal: &Terminal) -> String {
     let found = &searched.found;
     let mut page = heading(terminal, "Findings");
     page += &findings(searched, terminal);
@@ -30,21 +22,7 @@ pub(super) fn page(
     let _ = writeln!(page, "\n{}", heading(terminal, "Confidence").trim_end());
     page += &sure(searched, summary, terminal);
     page.push('\n');
-    if let Some(partial) = partial(found, stopped) {
-        let _ = writeln!(page, "{partial}");
-    }
     page + &summary.conclusion(terminal)
-}
-
-/// Describes the progress of an interrupted search.
-pub(super) fn partial(
-    found: &SearchFindings,
-    (stopped, of): (bool, Option<u64>),
-) -> Option<String> {
-    stopped.then(|| match of {
-        None => "PARTIAL: interrupted before the time limit.".to_owned(),
-        Some(runs) => format!("PARTIAL: interrupted after {} of {runs} runs.", found.runs),
-    })
 }
 
 fn findings(searched: &Searched, terminal: &Terminal) -> String {
@@ -62,7 +40,10 @@ fn findings(searched: &Searched, terminal: &Terminal) -> String {
             found.runs
         );
         let _ = writeln!(page, "{}", terminal.wrap(&text, 2));
-        let _ = writeln!(page, "  {} replay {}\n", program::call(), saved.folder.display());
+        if let Some(folder) = &saved.folder {
+            let _ = writeln!(page, "  {} replay {}", program::call(), folder.display());
+        }
+        page.push('\n');
     }
     if found.findings.is_empty() {
         page += "No promised guarantee was violated.\n\n";
@@ -80,11 +61,11 @@ fn reached(coverage: &SearchCoverage, terminal: &Terminal) -> String {
     page.push('\n');
     page += &faults(coverage);
     let count = |is: fn(&Feature) -> bool| coverage.features.iter().filter(|one| is(one)).count();
-    let struck = count(|feature| matches!(feature, Feature::Struck(..)));
+    let injected = count(|feature| matches!(feature, Feature::Struck(..)));
     let sequences = count(|feature| matches!(feature, Feature::Sequence(..)));
     let controls = coverage.controls;
     let text = format!(
-        "{struck} combinations of fault kind and lock state, {sequences} three-event sequences; \
+        "{injected} combinations of fault kind and lock state, {sequences} three-event sequences; \
          {controls} of the runs were fault-free controls"
     );
     page += &format!("{}\n", terminal.wrap(&text, 2));
@@ -127,10 +108,10 @@ fn sure(searched: &Searched, summary: &Summary, terminal: &Terminal) -> String {
     }
     for gone in &searched.gone {
         let rate = gone.rate.times as f64 / gone.rate.runs as f64;
-        let chance = chance_still_there(rate, gone.clean) * 100.0;
+        let rng = chance_still_there(rate, gone.clean) * 100.0;
         let text = format!(
             "{} occurred in {} of {} earlier runs and in none of {} now. If the bug were still \
-             present, the probability of that would be {chance:.1} %.",
+             present, the probability of that would be {rng:.1} %.",
             gone.folder.display(),
             gone.rate.times,
             gone.rate.runs,

@@ -1,23 +1,24 @@
 //! `locklab test DIR` for a directory with an `app.toml`, and the replay of its findings.
 
-use super::Test;
-use super::accepted::Accepted;
+use super::accepted::{self, Accepted};
 use super::artifact::replay_within;
-use super::import;
 use super::reporter::{Reporter, command, save};
+use super::{Test, import};
 use crate::error::CliError;
 use crate::options::named::library::{LibraryOptions, open_application, warn_of_changes};
 use crate::options::replay::ReplayOptions;
 use crate::output;
+use crate::output::FindingDirectory;
 use locklab_formats::exit::Exit;
-use locklab_formats::terminal::Terminal;
-use locklab_formats::test_report;
-use locklab_formats::visible::{visible, visible_path};
-use locklab_scenarios::artifact::Programs;
+use locklab_real as real;
+use locklab_real::application_test::{self, APP_FILE, ApplicationArtifact, Overrides};
+use locklab_real::{VirtualLibrary, secrets};
+use locklab_scenarios::any_lock::Programs;
 use locklab_scenarios::program;
-use locklab_scenarios::real::application_test::{self, APP_FILE, ApplicationArtifact, Overrides};
-use locklab_scenarios::real::{self, VirtualLibrary, secrets};
-use locklab_scenarios::test_report::{TestFinding, TestReport};
+use locklab_test_report::{TestFinding, TestReport};
+use locklab_text::terminal::Terminal;
+use locklab_text::test_report;
+use locklab_text::visible::{visible, visible_path};
 use std::path::Path;
 
 const SCAFFOLD: [(&str, &str); 3] = [
@@ -85,9 +86,12 @@ pub(super) fn create(directory: &Path) -> Result<Exit, CliError> {
         )));
     }
     output::folder_at(directory)?;
-    output::write_folder(directory, |it| {
+    let is_written = output::write_folder(directory, |it| {
         SCAFFOLD.iter().try_for_each(|(name, text)| std::fs::write(it.join(name), text))
     });
+    if !is_written {
+        return Ok(Exit::BadInput);
+    }
     let test = command("test", directory);
     output::print(&format!(
         "Created an application with a bug in {shown}. To find it, run\n  {}\n",
@@ -145,7 +149,9 @@ pub(super) fn replay(command: &ReplayOptions) -> Result<Option<Exit>, CliError> 
         let value = if secrets::is_secret(key, value) { "***" } else { value };
         output::tell(&format!("replaying with {}", visible(&format!("{key}={value}"))));
     }
-    let Some(replay) = replay_within(command, |limits| artifact.replay(&application, limits))?
+    let accepted = accepted::load(None, application.directory())?;
+    let Some(replay) =
+        replay_within(command, &accepted, |limits| artifact.replay(&application, limits))?
     else {
         return Ok(Some(Exit::Undecided));
     };
@@ -154,17 +160,21 @@ pub(super) fn replay(command: &ReplayOptions) -> Result<Option<Exit>, CliError> 
         output::print(&(test_report::story(&replay.story, &Terminal::of_stdout()) + "\n"));
     }
     let check = artifact.check();
-    let (verdict, exit) =
-        match (replay.finding.as_ref().and_then(TestFinding::invariant), replay.doubt) {
-            (Some((name, why)), _) if name == check => {
-                (format!("{check:?} is still violated: {why}"), Exit::Broken)
-            }
-            (Some((name, why)), _) => {
-                (format!("{name:?} is violated instead: {why}"), Exit::Broken)
-            }
-            (None, Some(why)) => (format!("{check:?} is not violated, but {why}"), Exit::Undecided),
-            (None, None) => (format!("{check:?} now holds"), Exit::Fine),
-        };
+    let reason = replay.finding.as_ref().and_then(|it| accepted::reason(&accepted, it));
+    let (verdict, exit) = match (replay.finding, replay.doubt) {
+        (Some(TestFinding { invariant: Some(name), .. }), doubt)
+            if reason.is_some() && (name == check || doubt.is_none()) =>
+        {
+            let reason = reason.unwrap_or_default();
+            (format!("{name:?} is still violated, which is accepted: {reason}"), Exit::Fine)
+        }
+        (Some(TestFinding { invariant: Some(name), summary, .. }), _) if name != check => {
+            (format!("{name:?} is violated instead: {summary}"), Exit::Broken)
+        }
+        (Some(it), _) => (format!("{check:?} is still violated: {}", it.summary), Exit::Broken),
+        (None, Some(why)) => (format!("{check:?} is not violated, but {why}"), Exit::Undecided),
+        (None, None) => (format!("{check:?} now holds"), Exit::Fine),
+    };
     let lines = [format!("{}: {verdict}", application.name())].into_iter().chain(replay.notes);
     lines.for_each(|line| output::print(&format!("{}\n", visible(&line))));
     Ok(Some(exit))
@@ -191,7 +201,7 @@ pub(super) fn shrink(
     };
     let (shrunk, finding) =
         artifact.shrink(&application, max_runs).map_err(CliError::asked)?.ok_or_else(gone)?;
-    let finding = save(&application, directory, &shrunk, &finding);
+    let finding = save(&application, &FindingDirectory::replacing(directory), &shrunk, &finding);
     output::print(&test_report::finding(
         &visible(&application.name()),
         &finding,

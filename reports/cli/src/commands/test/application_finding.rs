@@ -4,16 +4,14 @@ use super::reporter::Subject;
 use crate::error::CliError;
 use crate::options::named::library::LibraryOptions;
 use crate::output;
+use crate::output::FindingDirectory;
 use locklab_formats::exit::Exit;
 use locklab_formats::markdown::finding_markdown;
-use locklab_formats::terminal::Terminal;
-use locklab_formats::test_report;
-use locklab_formats::visible::visible;
-use locklab_scenarios::real::application_test::{
-    Application, ApplicationArtifact, ApplicationScenario,
-};
-use locklab_scenarios::test_report::TestFinding;
-use std::path::Path;
+use locklab_real::application_test::{Application, ApplicationArtifact, ApplicationScenario};
+use locklab_test_report::TestFinding;
+use locklab_text::terminal::Terminal;
+use locklab_text::test_report;
+use locklab_text::visible::visible;
 
 const HEADER: &str = "\
 # Edit this file, and run it with `locklab run FILE --adapter DIR`, where DIR has the app.toml.
@@ -24,35 +22,50 @@ const HEADER: &str = "\
 impl Subject for Application {
     type Artifact = ApplicationArtifact;
 
-    fn save(&self, directory: &Path, artifact: &ApplicationArtifact, finding: &TestFinding) {
+    fn save(
+        &self,
+        directory: &FindingDirectory,
+        artifact: &ApplicationArtifact,
+        finding: &TestFinding,
+    ) -> bool {
         let name = self.name();
         let text = test_report::finding(&visible(&name), finding, &Terminal::plain(100));
         let issue =
-            finding_markdown(finding, (&name, &self.programs().server), &artifact.scenario(self));
-        write(directory, self, artifact, &[("report.txt", &text), ("issue.md", &issue)]);
+            finding_markdown(finding, &name, &self.programs().server, &artifact.scenario(self));
+        write(directory, self, artifact, &[("report.txt", &text), ("issue.md", &issue)])
     }
 
-    fn save_note(&self, directory: &Path, artifact: &ApplicationArtifact, _: &TestFinding) {
-        write(directory, self, artifact, &[]);
+    fn note_name(artifact: &ApplicationArtifact, _: &TestFinding, _: usize) -> String {
+        if artifact.is_of_worker_failure() { "worker-failure" } else { "check-did-not-run" }
+            .to_owned()
+    }
+
+    fn save_note(
+        &self,
+        directory: &FindingDirectory,
+        artifact: &ApplicationArtifact,
+        _: &TestFinding,
+    ) -> bool {
+        write(directory, self, artifact, &[])
     }
 }
 
 /// Writes the artifact, its scenario file, its trace, and these other files.
 fn write(
-    directory: &Path,
+    directory: &FindingDirectory,
     application: &Application,
     artifact: &ApplicationArtifact,
     files: &[(&str, &str)],
-) {
+) -> bool {
     let scenario = format!("{HEADER}\n{}", artifact.scenario(application));
     let trace = test_report::story(artifact.trace(), &Terminal::plain(100));
-    output::write_folder(directory, |directory| {
+    directory.write(|directory| {
         artifact.save(directory, application)?;
         let all = [("scenario.toml", &*scenario), ("trace.txt", &*trace)];
         all.iter()
             .chain(files)
             .try_for_each(|(name, text)| std::fs::write(directory.join(name), text))
-    });
+    })
 }
 
 /// `locklab run` with the scenario file of an application.
@@ -68,8 +81,10 @@ pub(super) fn run(
     if !quiet {
         output::print(&(test_report::story(&run.story, terminal) + "\n"));
     }
-    let (verdict, exit) = match (run.finding.as_ref().and_then(TestFinding::invariant), run.doubt) {
-        (Some((name, why)), _) => (format!("{name:?} is violated: {why}"), Exit::Broken),
+    let (verdict, exit) = match (run.finding, run.doubt) {
+        (Some(TestFinding { invariant, summary, .. }), _) => {
+            (format!("{:?} is violated: {summary}", invariant.unwrap_or_default()), Exit::Broken)
+        }
         (None, Some(why)) => (format!("the run is inconclusive: {why}"), Exit::Undecided),
         (None, None) => ("no check is violated in this run".to_owned(), Exit::Fine),
     };

@@ -2,7 +2,7 @@
 
 use crate::error::CliError;
 use locklab_formats::exit::Exit;
-use locklab_scenarios::real::application_test::ENDPOINT_FAILURE_PATH;
+use locklab_real::application_test::ENDPOINT_FAILURE_PATH;
 use serde_json::{Map, Value, json};
 use std::io::Read;
 use std::sync::{Arc, Mutex, PoisonError};

@@ -1,8 +1,8 @@
 //! The report of a test whose adapter, application or servers do not work.
 
 use crate::error::CliError;
-use locklab_scenarios::real;
-use locklab_scenarios::test_report::{AdapterCheckRow, SCHEMA, TestReport};
+use locklab_real as real;
+use locklab_test_report::{AdapterCheckRow, SCHEMA, SubjectKind, TestReport};
 use std::path::Path;
 
 /// Fails if the adapter or the server configuration does not exist.
@@ -24,6 +24,7 @@ pub(super) fn report(adapter: &str, error: &CliError) -> TestReport {
     };
     TestReport {
         schema: SCHEMA.to_owned(),
+        subject: if is_application { SubjectKind::Application } else { SubjectKind::Library },
         lock: name.clone(),
         library: name,
         adapter_checks: vec![check],

@@ -4,9 +4,9 @@ use super::reporter::command;
 use crate::error::CliError;
 use crate::output;
 use locklab_formats::exit::Exit;
-use locklab_formats::terminal::many;
-use locklab_formats::visible::{visible, visible_path};
-use locklab_scenarios::real::application_test::APP_FILE;
+use locklab_real::application_test::APP_FILE;
+use locklab_text::terminal::many;
+use locklab_text::visible::{visible, visible_path};
 use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -26,7 +26,7 @@ pub(super) fn run(argument: &Path) -> Result<Exit, CliError> {
     let write = || {
         let permissions = std::fs::Permissions::from_mode(0o666);
         let mut new = tempfile::Builder::new().permissions(permissions).tempfile_in(directory)?;
-        new.write_all(translation.text.as_bytes())?;
+        new.as_file_mut().write_all(translation.text.as_bytes())?;
         new.persist_noclobber(&file).map_err(|why| why.error)
     };
     write().map_err(|why| CliError::unwritable(&file, &why))?;

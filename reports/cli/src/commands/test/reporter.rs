@@ -2,14 +2,16 @@
 
 use super::Test;
 use super::accepted::Accepted;
-use crate::input::read_text;
+use crate::output::FindingDirectory;
 use crate::output::{self, note};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use locklab_formats::ReplayCommands;
-use locklab_formats::terminal::{is_watched, many};
+use locklab_real::campaign::Observer;
 use locklab_scenarios::program;
-use locklab_scenarios::real::campaign::Observer;
-use locklab_scenarios::test_report::{Coverage, TestFinding, TestReport};
+use locklab_scenarios::replay_commands::ReplayCommands;
+use locklab_test_report::{Coverage, TestFinding, TestReport};
+use locklab_text::terminal::{is_watched, many};
+use locklab_text::test_report::observation;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -24,11 +26,24 @@ const SAMPLE: u64 = 5;
 pub(super) trait Subject: Sync {
     type Artifact;
 
-    /// Writes the directory of a bug.
-    fn save(&self, directory: &Path, artifact: &Self::Artifact, finding: &TestFinding);
+    /// Writes the directory of a bug, and returns true if that succeeded.
+    fn save(
+        &self,
+        directory: &FindingDirectory,
+        artifact: &Self::Artifact,
+        finding: &TestFinding,
+    ) -> bool;
+
+    /// Ends the name of the directory of the Nth violation that is not a bug.
+    fn note_name(artifact: &Self::Artifact, finding: &TestFinding, number: usize) -> String;
 
     /// Writes the directory of a violation that is not a bug.
-    fn save_note(&self, directory: &Path, artifact: &Self::Artifact, finding: &TestFinding);
+    fn save_note(
+        &self,
+        directory: &FindingDirectory,
+        artifact: &Self::Artifact,
+        finding: &TestFinding,
+    ) -> bool;
 }
 
 /// Such as `locklab replay DIR`.
@@ -37,15 +52,18 @@ pub(super) fn command(name: &str, directory: &Path) -> String {
     format!("{} {name} {path}", program::call())
 }
 
-/// Saves a finding, and returns it with its replay command.
+/// Saves a finding, and returns it with its replay command if that succeeded.
 pub(super) fn save<S: Subject>(
     subject: &S,
-    directory: &Path,
+    directory: &FindingDirectory,
     artifact: &S::Artifact,
     finding: &TestFinding,
 ) -> TestFinding {
-    let finding = TestFinding { replay: command("replay", directory), ..finding.clone() };
-    subject.save(directory, artifact, &finding);
+    let mut finding =
+        TestFinding { replay: command("replay", directory.path()), ..finding.clone() };
+    if !subject.save(directory, artifact, &finding) {
+        finding.replay.clear();
+    }
     finding
 }
 
@@ -110,7 +128,7 @@ struct State {
     first_run: Option<(Duration, u64)>,
     is_estimated: bool,
     /// The directory of each finding.
-    directories: Vec<PathBuf>,
+    directories: BTreeMap<usize, PathBuf>,
     notes: usize,
 }
 
@@ -138,13 +156,8 @@ fn name(report: &TestReport) -> &str {
     if report.is_of_application() { &report.library } else { &report.lock }
 }
 
-/// True if a directory holds a bug with other signatures, from an earlier test or another shard.
-fn holds_another(directory: &Path, finding: &TestFinding) -> bool {
-    let text = read_text(&directory.join("report.txt")).unwrap_or_default();
-    let saved = Vec::from_iter(
-        text.lines().filter_map(|it| it.strip_prefix("  Signature \"")?.strip_suffix('"')),
-    );
-    !saved.is_empty() && finding.accepted_by(&saved).is_none()
+fn signatures(finding: &TestFinding) -> Vec<String> {
+    finding.accepting_names()
 }
 
 impl<S: Subject> Observer<S::Artifact> for Reporter<'_, S> {
@@ -174,8 +187,9 @@ impl<S: Subject> Observer<S::Artifact> for Reporter<'_, S> {
         let numbers = (shard..).step_by(report.shard_count.max(1) as usize);
         let names = numbers.map(|it| format!("{}-{}-unshrunk-{it}", name(report), finding.id()));
         let directory = names.map(|name| self.out.join(name)).find(|it| !it.exists())?;
-        save(self.subject?, &directory, artifact, finding);
-        Some(directory)
+        let directory = FindingDirectory::choose(&directory, signatures(finding), &[]);
+        let is_saved = !save(self.subject?, &directory, artifact, finding).replay.is_empty();
+        is_saved.then(|| directory.path().to_owned())
     }
 
     fn remove_unshrunk(&self, directory: &Path) {
@@ -183,26 +197,27 @@ impl<S: Subject> Observer<S::Artifact> for Reporter<'_, S> {
     }
 
     fn confirmed(&self, finding: &TestFinding) {
-        let (name, observed) = match finding.invariant() {
-            Some((name, observed)) => (format!("{name:?}"), observed),
-            None => (finding.guarantee.to_string(), &*finding.summary),
-        };
-        self.status.tell(&format!("found a violation of {name}: {observed}"));
+        let name = finding
+            .invariant
+            .as_ref()
+            .map_or(finding.guarantee.to_string(), |it| format!("{it:?}"));
+        self.status.tell(&format!("found a violation of {name}: {}", observation(finding)));
     }
 
     fn save(&self, report: &TestReport, position: usize, artifact: &S::Artifact) -> String {
         let Some(subject) = self.subject else { return String::new() };
         let finding = &report.findings[position];
         let directories = &mut lock(&self.state).directories;
-        if position == directories.len() {
-            let first = format!("{}-{}", name(report), finding.id());
-            let names =
-                [first.clone()].into_iter().chain((2_u64..).map(|it| format!("{first}-{it}")));
-            let is_free = |it: &PathBuf| !directories.contains(it) && !holds_another(it, finding);
-            let free = names.map(|name| self.out.join(name)).find(is_free);
-            directories.extend(free);
-        }
-        save(subject, &directories[position], artifact, finding).replay
+        // A finding is saved again when it gains a case, and the user may have edited it by then.
+        let own = directories.remove(&position);
+        let first = self.out.join(format!("{}-{}", name(report), finding.id()));
+        let taken = Vec::from_iter(directories.values().cloned());
+        let directory = match own {
+            Some(own) => FindingDirectory::replacing(&own).of_bug(signatures(finding)),
+            None => FindingDirectory::choose(&first, signatures(finding), &taken),
+        };
+        directories.insert(position, directory.path().to_owned());
+        save(subject, &directory, artifact, finding).replay
     }
 
     fn save_note(
@@ -213,16 +228,11 @@ impl<S: Subject> Observer<S::Artifact> for Reporter<'_, S> {
     ) -> Option<String> {
         let notes = &mut lock(&self.state).notes;
         *notes += 1;
-        let what = match report.is_of_application() {
-            true if finding.faults.iter().any(|it| it == TestFinding::WORKER_FAILURE) => {
-                TestFinding::WORKER_FAILURE.to_owned()
-            }
-            true => "check-did-not-run".to_owned(),
-            false => format!("{notes}-{}", finding.guarantee),
-        };
+        let what = S::note_name(artifact, finding, *notes);
         let directory = self.out.join("not-bugs").join(format!("{}-{what}", name(report)));
-        self.subject?.save_note(&directory, artifact, finding);
-        Some(command("replay", &directory))
+        let directory = FindingDirectory::choose(&directory, Vec::new(), &[]);
+        let is_saved = self.subject?.save_note(&directory, artifact, finding);
+        is_saved.then(|| command("replay", directory.path()))
     }
 
     fn is_accepted(&self, finding: &TestFinding) -> bool {

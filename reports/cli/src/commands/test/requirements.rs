@@ -4,10 +4,9 @@ use crate::output::{self, baseline_changes, heading};
 use locklab_formats::exit::Exit;
 use locklab_formats::gate::{ChangeReason, TestGate};
 use locklab_formats::junit::test_gate_junit;
-use locklab_formats::terminal::Terminal;
 use locklab_formats::test_report;
-use locklab_scenarios::causes::GuaranteeName;
-use locklab_scenarios::test_report::TestReport;
+use locklab_test_report::{GuaranteeName, TestReport};
+use locklab_text::terminal::Terminal;
 
 /// The requirements that a test did not meet, although it found no bug.
 pub(super) struct Unmet(TestGate);

@@ -1,16 +1,16 @@
 //! `locklab run` with the scenario file of a finding, whose calls and faults are scripted.
 
 use crate::error::CliError;
-use crate::input::read_text;
+use crate::input::read_toml;
 use crate::options::named::library::LibraryOptions;
 use crate::output;
 use crate::stop::end_on_ctrl_c;
 use locklab_formats::exit::Exit;
-use locklab_formats::terminal::Terminal;
-use locklab_formats::test_report;
-use locklab_formats::visible::visible;
-use locklab_scenarios::real::application_test::ApplicationScenario;
-use locklab_scenarios::real::library_test::TestArtifact;
+use locklab_real::application_test::ApplicationScenario;
+use locklab_real::library_test::TestArtifact;
+use locklab_text::terminal::Terminal;
+use locklab_text::test_report;
+use locklab_text::visible::visible;
 use std::path::Path;
 
 pub(crate) enum ScriptedFile {
@@ -23,7 +23,7 @@ impl ScriptedFile {
     pub(crate) fn load(argument: &str) -> Result<Option<Self>, CliError> {
         let path = Path::new(argument);
         // A pipe can be read only once.
-        let text = path.is_file().then(|| read_text(path).ok()).flatten();
+        let text = path.is_file().then(|| read_toml(path).ok()).flatten();
         let Some(text) = text else { return Ok(None) };
         let file = match TestArtifact::from_scenario(&text) {
             Some(artifact) => artifact.map(|it| Some(Self::Library(Box::new(it)))),
@@ -46,16 +46,18 @@ impl ScriptedFile {
             }
         };
         let library = options.open(artifact)?;
-        let (run, notes) = artifact.run_scenario(&library).map_err(CliError::asked)?;
+        let run = artifact.run_scenario(&library).map_err(CliError::asked)?;
         if !quiet {
             output::print(&(test_report::story(&run.story, terminal) + "\n"));
         }
         let (verdict, exit) = match run.finding {
-            Some(it) => (format!("{} is violated: {}", it.guarantee, it.summary), Exit::Broken),
+            Some(it) => {
+                (format!("{} is violated: {}", it.guarantee, it.description()), Exit::Broken)
+            }
             None if run.is_exercised => ("no bug".to_owned(), Exit::Fine),
             None => ("the run is inconclusive".to_owned(), Exit::Undecided),
         };
-        for line in [format!("{}: {verdict}", library.name())].iter().chain(&notes) {
+        for line in [format!("{}: {verdict}", library.name())].iter().chain(&run.notes) {
             output::print(&format!("{}\n", visible(line)));
         }
         Ok(exit)

@@ -4,15 +4,15 @@ use crate::error::CliError;
 use crate::options::named;
 use crate::options::overrides::{fits_locks, no_lease, unfit};
 use crate::output;
-use locklab_formats::advice::find_danger;
-use locklab_formats::deployment::{describe, options};
-use locklab_formats::{OVERRIDES_SUFFIX, ReplayCommands};
-use locklab_scenarios::envelope::ScalableFault;
-use locklab_scenarios::limits::Trial;
+use locklab_limits::advice::find_failure_mode;
+use locklab_limits::deployment::{describe, options};
+use locklab_limits::envelope::ScalableFault;
+use locklab_limits::limits::Trial;
 use locklab_scenarios::questions::{self, COST, Case, Setup};
 use locklab_scenarios::registry::{RegisteredLock, Registry};
-use locklab_scenarios::scenario::{LEASE, OwnNumbers, Scenario};
-use locklab_scenarios::sim::fault::FaultSpec;
+use locklab_scenarios::replay_commands::ReplayCommands;
+use locklab_scenarios::scenario::{LEASE, OVERRIDES_SUFFIX, Overrides, Scenario};
+use locklab_sim::fault::FaultSpec;
 
 /// Moves the scenarios that the user named, and checks that each option has an effect.
 pub(crate) fn put_into(
@@ -113,13 +113,13 @@ fn moved(scenario: Scenario, call: &str, registry: &Registry) -> Scenario {
         scenario
     } else if Trial::find(call).is_some() {
         let round_trip = numbers.round_trip.filter(|_| deployment.network().is_none());
-        OwnNumbers { round_trip, ..*numbers }.put_into(scenario)
+        Overrides { round_trip, ..*numbers }.put_into(scenario)
     } else if call == COST {
-        Setup::new(scenario, deployment).cost_scenario()
-    } else if let Some(resized) = questions::find(call, numbers.lease) {
+        locklab_comparison::costs::scenario(&Setup::new(scenario, deployment))
+    } else if let Some(resized) = locklab_comparison::fixed::find(call, numbers.lease) {
         deployment.apply(Scenario { expect: scenario.expect, ..resized })
-    } else if ScalableFault::find(call).or_else(|| find_danger(call)).is_some() {
-        deployment.apply_with(scenario, OwnNumbers::put_into_worst_case)
+    } else if ScalableFault::find(call).or_else(|| find_failure_mode(call)).is_some() {
+        deployment.apply_with(scenario, Overrides::put_into_worst_case)
     } else {
         deployment.apply(scenario)
     }

@@ -1,8 +1,8 @@
 //! Error messages for names that are neither locks nor scenarios, or are in the wrong place.
 
 use crate::error::CliError;
-use locklab_scenarios::sim::names::nearest;
 use locklab_scenarios::{catalogue, program};
+use locklab_sim::names::nearest;
 use std::fmt::Display;
 use std::path::Path;
 

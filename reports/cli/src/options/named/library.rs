@@ -14,15 +14,17 @@ use crate::error::CliError;
 use crate::options::adapter::{self, AdapterOptions, OptionMap};
 use crate::options::named;
 use crate::output;
+use crate::output::FindingDirectory;
 use clap::Args;
-use locklab_formats::ReplayCommands;
-use locklab_formats::terminal::many;
-use locklab_formats::visible::visible;
-use locklab_scenarios::artifact::{Artifact, Programs};
+use locklab_scenarios::any_lock::Programs;
+use locklab_scenarios::artifact::Artifact;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
+use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::shrink::USUAL_RUNS;
+use locklab_scenarios::shrink::DEFAULT_RUNS;
+use locklab_text::terminal::many;
+use locklab_text::visible::visible;
 use std::path::Path;
 
 /// The default number of seeds in a comparison with a library. Each run takes seconds.
@@ -79,28 +81,28 @@ pub(crate) fn only_in(registry: &Registry) -> bool {
 
 /// The default number of runs for shrinking a failure of this lock.
 pub(crate) fn shrink_runs(lock: &str) -> u64 {
-    if is_library(lock) { SHRINK_RUNS } else { USUAL_RUNS }
+    if is_library(lock) { SHRINK_RUNS } else { DEFAULT_RUNS }
 }
 
-/// Saves a failure. That of a library includes the options that its adapter was given.
+/// Saves a failure, and returns true if that succeeded. That of a library includes the options that its adapter was given.
 pub(crate) fn save_artifact(
-    directory: &Path,
+    directory: &FindingDirectory,
     artifact: &Artifact,
     lock: &RegisteredLock,
     options: &OptionMap,
-) {
-    output::write_folder(directory, |directory| {
+) -> bool {
+    directory.write(|directory| {
         if is_library(lock.name()) {
             artifact_options::save(directory, options)?;
         }
         artifact.save(directory, lock)
-    });
+    })
 }
 
 /// A scenario that is shipped for libraries, such as `connection-reset`.
 #[cfg(unix)]
 pub(super) fn scenario(name: &str) -> Option<Scenario> {
-    locklab_scenarios::real::scenario(name).ok()
+    locklab_real::scenario(name).ok()
 }
 
 impl LibraryOptions {
@@ -218,7 +220,7 @@ impl LibraryOptions {
         };
         let options = self.options_for_artifact(directory)?;
         let registry = match self.adapter.as_slice() {
-            [] => open::recorded(registry, (&recorded, directory), &options)?,
+            [] => open::recorded(registry, &recorded, directory, &options)?,
             _ => self.add_with(registry, &[], &options)?,
         };
         let libraries = registry.entries().iter().filter(|entry| is_library(entry.name()));
@@ -234,8 +236,8 @@ impl LibraryOptions {
     /// Starts the library of `--adapter` for a case, with its options unless `--option` overrides them.
     pub(crate) fn open(
         &self,
-        artifact: &locklab_scenarios::real::library_test::TestArtifact,
-    ) -> Result<locklab_scenarios::real::VirtualLibrary, CliError> {
+        artifact: &locklab_real::library_test::TestArtifact,
+    ) -> Result<locklab_real::VirtualLibrary, CliError> {
         let mut options = artifact.options.clone();
         let cases = Use::Cases(Some(artifact.test_lease()));
         options.extend(self.options());
@@ -250,8 +252,8 @@ impl LibraryOptions {
     pub(crate) fn open_recorded(
         &self,
         directory: &Path,
-        artifact: &locklab_scenarios::real::library_test::TestArtifact,
-    ) -> Result<locklab_scenarios::real::VirtualLibrary, CliError> {
+        artifact: &locklab_real::library_test::TestArtifact,
+    ) -> Result<locklab_real::VirtualLibrary, CliError> {
         let mut options = artifact.options.clone();
         let cases = Use::Cases(Some(artifact.test_lease()));
         options.extend(self.options());
@@ -312,7 +314,8 @@ mod open {
 
     pub(super) fn recorded(
         registry: Registry,
-        (programs, _): (&Programs, &std::path::Path),
+        programs: &Programs,
+        _directory: &std::path::Path,
         options: &OptionMap,
     ) -> Result<Registry, CliError> {
         by_arguments(registry, &programs.adapter, None, options)

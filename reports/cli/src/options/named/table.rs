@@ -1,9 +1,10 @@
 //! The fixed scenarios behind the table of `compare`.
 
 use super::library;
-use locklab_protocols::contract::Fencing;
+use locklab_comparison::fixed::FixedCase;
+use locklab_contract::contract::Fencing;
 use locklab_scenarios::catalogue::guests::MAX_COMPARED;
-use locklab_scenarios::questions::{self, COST, FixedCase, Question};
+use locklab_scenarios::questions::{COST, Question};
 use locklab_scenarios::registry::{RegisteredLock, Registry};
 use locklab_scenarios::scenario::Scenario;
 
@@ -15,11 +16,15 @@ pub(crate) fn fit_a_table(locks: &Registry) -> bool {
 /// Returns the scenarios of the table; none if the locks are too many.
 pub(crate) fn scenarios(locks: &Registry) -> Vec<Scenario> {
     let all = Question::ALL.into_iter().flat_map(|question| scenarios_of(question, locks));
-    if fit_a_table(locks) { all.chain(questions::find(COST, None)).collect() } else { Vec::new() }
+    if fit_a_table(locks) {
+        all.chain(locklab_comparison::fixed::find(COST, None)).collect()
+    } else {
+        Vec::new()
+    }
 }
 
 fn scenarios_of(question: Question, locks: &Registry) -> impl Iterator<Item = Scenario> {
-    let cases = question.fixed_cases(None).into_iter();
+    let cases = locklab_comparison::fixed::cases(question, None).into_iter();
     let cases = cases.filter(|case| locks.entries().iter().any(|lock| runs_case(lock, case)));
     cases.map(|case| case.scenario)
 }

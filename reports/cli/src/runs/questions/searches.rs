@@ -6,20 +6,22 @@
 use crate::error::CliError;
 use crate::options::{deployment, named};
 use crate::output::progress;
-use locklab_formats::ReplayCommands;
-use locklab_formats::deployment::describe;
-use locklab_formats::outcomes::{Column, Searches, Violation, Witness};
+use locklab_comparison::suite::Comparison;
+use locklab_contract::contract::Guarantee;
+use locklab_formats::outcomes::{Searches, Violation, Witness};
 use locklab_formats::report::{Report, ReportContext, ReportFailure, ReportScenario, Seeds};
-use locklab_protocols::contract::Guarantee;
-use locklab_scenarios::limits::Trial;
+use locklab_limits::advice::Column;
+use locklab_limits::deployment::describe;
+use locklab_limits::limits::Trial;
+use locklab_scenarios::judge::Totals;
 use locklab_scenarios::promise::promised;
 use locklab_scenarios::questions::{BrokenPromise, Evidence, Question, RunId, Setup, Subject};
 use locklab_scenarios::recorded_run::{RecordedRun, RepeatableRun};
 use locklab_scenarios::registry::{RegisteredLock, Registry};
+use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::sim::Recording;
 use locklab_scenarios::story::{self, ALL_TIME};
-use locklab_scenarios::suite::Comparison;
+use locklab_sim::Recording;
 use rayon::prelude::*;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -57,7 +59,9 @@ impl Plan<'_> {
         let setups = Vec::from_iter(locks.iter().map(|lock| self.setup(lock)));
         let pairs = locks.par_iter().zip(&setups);
         let subjects: Vec<_> = pairs.clone().map(|(lock, it)| Subject::new(lock, it)).collect();
-        let costs = subjects.par_iter().map(|it| (it.lock().name().to_owned(), it.costs()));
+        let costs = subjects
+            .par_iter()
+            .map(|it| (it.lock().name().to_owned(), locklab_comparison::costs::Costs::of(it)));
         let columns = pairs.zip(&subjects).map(|((lock, setup), subject)| {
             (lock.name().to_owned(), Column::measure(lock, setup, subject))
         });
@@ -167,9 +171,10 @@ impl Plan<'_> {
         let command = calls.replay(&scenario.name, name, id.seed);
         let witness = Witness {
             scenario: ReportScenario::of(&scenario, &calls),
-            run: ReportFailure::of(&run, &story, (name, &scenario.name), command),
+            run: ReportFailure::of(&run, &story, name, &scenario.name, command),
         };
-        let found = Comparison::of_one_run(&*lock, &scenario, run.outcome().clone());
+        let totals = Totals::examined(&*lock, &scenario, run.outcome().clone());
+        let found = Comparison::of_one_run(&*lock, &scenario, &totals);
         let scenarios = std::slice::from_ref(&scenario);
         let context =
             ReportContext { registry, scenarios, seeds: Seeds::all(id.seed, 1), calls: &calls };

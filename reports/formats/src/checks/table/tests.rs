@@ -1,10 +1,10 @@
 use super::*;
+use locklab_contract::family::Family;
+use locklab_contract::model::{CrashingNodes, ModelConfig, ModelSize};
+use locklab_locks_redis::common::SyncPolicy;
 use locklab_models::Limits;
-use locklab_protocols::family::Family;
 use locklab_protocols::locks::semaphore;
 use locklab_protocols::locks::ttl::Ttl;
-use locklab_protocols::model::{CrashingNodes, ModelConfig, ModelSize};
-use locklab_protocols::redis::SyncPolicy;
 
 fn table(configs: &[ModelConfig<Ttl>], breadth: usize) -> String {
     let mut table = FencingTable::default();
@@ -112,4 +112,45 @@ fn a_proved_row_names_the_cases_that_no_step_exercised() {
     let text = table.text(&Terminal::plain(10_000));
     assert!(text.contains("No step exercised") && text.contains("`(proposes after)`"), "{text}");
     assert!(!text.contains("`(= (role after) leader)`"), "{text}");
+}
+
+#[test]
+fn a_hang_has_its_own_column() {
+    let crash = |lock| ModelConfig::up_to_faults(lock, 2, 1).with_one_crash(CrashingNodes::Clients);
+    let live = crash(Ttl::default());
+    let mut leaking = Ttl::default();
+    leaking.settings.never_expires = true;
+    let known = crash(leaking).violating(&[Guarantee::Progress]).named("no expiry");
+    let safe = "ttl   no violation within bounds  ";
+    for (configs, breadth, expected) in [
+        (vec![live.clone()], 100_000, format!("{safe}no hang found ")),
+        (vec![live.clone(), crash(leaking)], 100_000, format!("{safe}HANGS ")),
+        (vec![live.clone().ignoring(&[Guarantee::Progress])], 100_000, format!("{safe}unchecked ")),
+        (vec![live.clone()], 10, "ttl   unknown  unknown ".to_owned()),
+        (vec![live, known], 100_000, "ttl: a call can hang with no expiry.".to_owned()),
+    ] {
+        let text = table(&configs, breadth);
+        assert!(text.contains(&expected), "no `{expected}` in:\n{text}");
+    }
+}
+
+#[test]
+fn a_proof_is_not_claimed_without_tokens_or_with_a_broken_storage() {
+    let model = ModelConfig::up_to_faults(Ttl::default(), 2, 1).checking(Guarantee::Agreement);
+    let model = model.erased();
+    let report = model.check(Limits { threads: 1, breadth: 100_000, states: 1 }, &mut |_| true);
+    let mut proved = FencingTable::default();
+    proved.add(&model, &CheckedConfiguration::of(&model, &report), Some(true));
+    let text = |table: &FencingTable| table.text(&Terminal::plain(100));
+    assert!(text(&proved).contains("design proved"));
+
+    let mut product = proved.clone();
+    product.add_product_without_tokens("product", "ttl");
+    product.remove("ttl");
+    let shown = text(&product);
+    assert!(shown.contains("product  no tokens ") && !shown.contains("proved"), "{shown}");
+
+    proved.add_broken_storage();
+    let shown = text(&proved);
+    assert!(shown.contains("UNSAFE (no-lost-update)") && !shown.contains("proved"), "{shown}");
 }

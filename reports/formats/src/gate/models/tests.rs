@@ -2,7 +2,8 @@
 
 use super::*;
 use crate::checks::{CheckVerdict, sample};
-use crate::gate::{Tolerances, changes, tests::REPORT};
+use crate::gate::tests::REPORT;
+use crate::gate::{Tolerances, changes};
 
 /// The report that everybody's runs are of, joined by this check of `ttl`.
 fn joined(check: CheckedConfiguration) -> Report {

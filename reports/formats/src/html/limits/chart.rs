@@ -4,8 +4,9 @@
 //! at the end of their axis. The chart is laid out twice, for wide and for narrow screens, so that
 //! its text keeps a readable size.
 
-use crate::advice::wording::{cells, duration};
-use crate::advice::{LockLimits, Safety};
+use crate::advice::wording::cells;
+use locklab_limits::advice::{LockLimits, Safety};
+use locklab_limits::wording::duration;
 use maud::{Markup, html};
 
 /// Candidate tick marks, in milliseconds.

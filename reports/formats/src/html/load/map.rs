@@ -16,7 +16,7 @@ pub(super) fn map(curves: &[ReportCurve]) -> Markup {
     // What was tried of one curve alone, on the way to its knee, compares nothing.
     let is_shared = |offered: &u32| points().filter(|point| point.offered == *offered).count() > 1;
     let loads: BTreeSet<u32> = points().map(|point| point.offered).filter(is_shared).collect();
-    let shade = Axis::over(points().filter_map(|point| point.p99), (4.0, 45.0));
+    let shade = Axis::over(points().filter_map(|point| point.p99), 4.0, 45.0);
     let (wide, high) = FIELD;
     let columns = || (LEFT..).step_by(wide).zip(&loads);
     let size =

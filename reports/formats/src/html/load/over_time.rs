@@ -1,15 +1,15 @@
 //! Per-second chart and table for one request rate.
 
-use super::{ALONG, Sample, chart};
+use super::{LEFT_EDGE, RIGHT_EDGE, Sample, chart};
 use crate::load::ReportPoint;
 use maud::{Markup, html};
 
 pub(super) fn section(point: &ReportPoint) -> Markup {
     let seconds = || (1_u32..).zip(&point.seconds);
-    let width = (ALONG.1 - ALONG.0) / point.seconds.len() as f64;
+    let width = (RIGHT_EDGE - LEFT_EDGE) / point.seconds.len() as f64;
     let samples = seconds().map(|(number, second)| Sample {
         number,
-        x: (ALONG.0 + width * f64::from(number)).round(),
+        x: (LEFT_EDGE + width * f64::from(number)).round(),
         times: second.acquire.map(|[p50, p99, _]| (p50, p99)),
         served_milli: second.served_milli,
         busy_permille: second.busy_permille,

@@ -1,9 +1,9 @@
 //! Rates a lock for protecting data.
 
 use super::{Rating, Seen, SummaryPoint, fencing_result, is_broken, names, untested_with_fencing};
-use crate::advice::Tier;
 use crate::report::ReportScenario;
-use crate::terminal::many;
+use locklab_sim::fault::Tier;
+use locklab_text::terminal::many;
 
 impl Seen<'_> {
     /// Rates the lock for protecting data.

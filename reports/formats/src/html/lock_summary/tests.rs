@@ -1,14 +1,14 @@
 use super::*;
-use crate::ReplayCommands;
-use crate::advice::usual_dangers;
 use crate::report::{ReportContext, Seeds};
+use locklab_comparison::suite::compare;
+use locklab_limits::advice::default_failure_modes;
 use locklab_scenarios::registry::Registry;
-use locklab_scenarios::suite::compare;
+use locklab_scenarios::replay_commands::ReplayCommands;
 use std::sync::atomic::AtomicBool;
 
 #[test]
 fn a_wiped_disk_weighs_less_than_a_failover() {
-    let registry = &Registry::shelf().only(&["ttl-replicated", "etcd"]).expect("built-in locks");
+    let registry = &Registry::builtin().only(&["ttl-replicated", "etcd"]).expect("built-in locks");
     let named = |name| locklab_scenarios::catalogue::find(name).expect("it is in the catalogue");
     let scenarios = &["server-wiped", "failover"].map(named)[..];
     let found = compare(registry, scenarios, 1..21, &|_| {}, &AtomicBool::new(false));
@@ -22,7 +22,7 @@ fn a_wiped_disk_weighs_less_than_a_failover() {
 
 #[test]
 fn fencing_is_a_remedy_only_for_faults_that_ran_with_it() {
-    let registry = &Registry::shelf().only(&["ttl"]).expect("a built-in lock");
+    let registry = &Registry::builtin().only(&["ttl"]).expect("a built-in lock");
     let headline = |fenced| {
         let scenarios = &["gc-pause-past-lease-unfenced", fenced]
             .map(|name| locklab_scenarios::catalogue::find(name).expect("a scenario"))[..];
@@ -38,7 +38,7 @@ fn fencing_is_a_remedy_only_for_faults_that_ran_with_it() {
 
 #[test]
 fn a_loss_despite_fencing_does_not_rate_other_faults() {
-    let registry = &Registry::shelf().only(&["ttl"]).expect("a built-in lock");
+    let registry = &Registry::builtin().only(&["ttl"]).expect("a built-in lock");
     let scenarios = &["gc-pause-past-lease-unfenced", "server-wiped"]
         .map(|name| locklab_scenarios::catalogue::find(name).expect("a scenario"))[..];
     let found = compare(registry, scenarios, 1..21, &|_| {}, &AtomicBool::new(false));
@@ -51,7 +51,7 @@ fn a_loss_despite_fencing_does_not_rate_other_faults() {
 #[test]
 fn a_summary_agrees_with_the_first_screen() {
     let locks = ["kubernetes-lease", "statefulset"];
-    let registry = &Registry::shelf().only(&locks).expect("built-in locks");
+    let registry = &Registry::builtin().only(&locks).expect("built-in locks");
     let named = |name| locklab_scenarios::catalogue::find(name).expect("it is in the catalogue");
     let scenarios = &["gc-pause-past-lease-unfenced", "server-wiped"].map(named)[..];
     let found = compare(registry, scenarios, 1..21, &|_| {}, &AtomicBool::new(false));
@@ -67,8 +67,8 @@ fn a_summary_agrees_with_the_first_screen() {
 
 #[test]
 fn a_lock_that_does_not_serve_is_not_safe() {
-    let registry = &Registry::shelf().only(&["ttl"]).expect("a built-in lock");
-    let calm = usual_dangers(false).remove(0).scenario;
+    let registry = &Registry::builtin().only(&["ttl"]).expect("a built-in lock");
+    let calm = default_failure_modes(false).remove(0).scenario;
     let scenarios = &[calm][..];
     let found = compare(registry, scenarios, 1..3, &|_| {}, &AtomicBool::new(false));
     let (seeds, calls) = (Seeds::all(1, 2), &ReplayCommands::default());

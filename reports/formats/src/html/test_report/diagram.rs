@@ -2,8 +2,7 @@
 
 use crate::diagram::{Arrow, ArrowFate, Band, Bar, Diagram};
 use crate::report::{ReportFailure, ReportLine};
-use crate::test_report::invariant;
-use locklab_scenarios::test_report::{StoryLine, StoryLineKind, TestFinding};
+use locklab_test_report::{StoryLine, StoryLineKind, TestFinding};
 use std::collections::BTreeSet;
 
 /// The most characters of a message beside the diagram. The steps below it have the rest.
@@ -94,23 +93,23 @@ struct Drawing<'a> {
 
 /// A finding as a run with a diagram.
 pub(super) fn run(finding: &TestFinding) -> ReportFailure {
-    let all = finding.steps();
+    let all = &finding.story;
     let end = all.last().map_or(0, |line| line.at);
     // The last line of an application's story is its violation, which has a row of its own.
-    let lines = &all[..all.len().saturating_sub(finding.invariant().is_some().into())];
+    let lines = &all[..all.len().saturating_sub(finding.invariant.is_some().into())];
     let servers = lines.iter().filter_map(|line| Some(Message::of(line)?.server));
     let nodes = lines.iter().map(|line| &*line.node).chain(servers).filter(|it| !it.is_empty());
     let lanes = Vec::from_iter(BTreeSet::from_iter(nodes));
-    let drawing = Drawing { lines, lanes, end, has_send_times: finding.invariant().is_some() };
+    let drawing = Drawing { lines, lanes, end, has_send_times: finding.invariant.is_some() };
     let row = |(index, line): (usize, &StoryLine)| ReportLine {
         at: line.at,
         node: Some(line.node.clone()).filter(|it| !it.is_empty()),
         mark: mark(lines, index).to_owned(),
         text: Message::of(line).map_or_else(|| line.text.clone(), |it| it.label()),
     };
-    let text = match invariant(finding) {
-        Some((name, observed)) => format!("\"{name}\" is violated: {observed}"),
-        None => format!("{} is violated: {}", finding.guarantee, finding.summary),
+    let text = match &finding.invariant {
+        Some(name) => format!("\"{name}\" is violated: {}", finding.summary),
+        None => format!("{} is violated: {}", finding.guarantee, finding.description()),
     };
     let violation = ReportLine { at: drawing.end, node: None, mark: "break".to_owned(), text };
     let story: Vec<ReportLine> = lines.iter().enumerate().map(row).chain([violation]).collect();

@@ -51,7 +51,10 @@ impl CheckedConfiguration {
 
     fn reason(&self, judged: &CheckedGuarantee) -> String {
         match (judged.verdict, &judged.reason) {
-            (CheckVerdict::Broken | CheckVerdict::NotExercised, Some(reason)) => reason.clone(),
+            (
+                CheckVerdict::Broken | CheckVerdict::NotExercised | CheckVerdict::Unknown,
+                Some(reason),
+            ) => reason.clone(),
             (CheckVerdict::NotExercised, None) => "it was not exercised".to_owned(),
             (CheckVerdict::Unknown | CheckVerdict::Broken, _) => {
                 "the search did not finish".to_owned()

@@ -6,8 +6,8 @@ use crate::checks::{CheckVerdict, sample};
 use crate::merge::merge;
 use crate::report::{CellAssessment, ReportShard, ReportVerdict};
 use crate::tables::models;
-use crate::terminal::Terminal;
 use crate::{html, junit, markdown};
+use locklab_text::terminal::Terminal;
 
 /// A report of runs that these checks have joined.
 fn joined(checks: impl IntoIterator<Item = CheckedConfiguration>) -> Report {
@@ -127,8 +127,8 @@ fn the_terminal_shows_them_apart() {
 
 #[test]
 fn a_comment_counts_no_state_as_a_run() {
-    let alone = markdown::markdown(&compared(1, 2).1);
-    let page = markdown::markdown(&joined([sample::check("ttl")]));
+    let alone = markdown::markdown(&compared(1, 2).1, &[]);
+    let page = markdown::markdown(&joined([sample::check("ttl")]), &[]);
     let table = |page: &str| {
         page.lines()
             .filter(|line| line.starts_with("| **ttl"))
@@ -147,7 +147,7 @@ fn a_comment_counts_no_state_as_a_run() {
     ] {
         assert!(page.contains(part), "no `{part}` in:\n{page}");
     }
-    let page = markdown::markdown(&joined([sample::wrong("ttl")]));
+    let page = markdown::markdown(&joined([sample::wrong("ttl")]), &[]);
     for part in [
         "2 unexpected results",
         "- **ttl** in **model: 1 server, 2 clients, a storage of a test**: token-order was expected to hold",
@@ -209,8 +209,8 @@ fn a_search_that_did_not_look_reads_as_held_nowhere() {
     let report = joined([blind]);
     let said = "not proved: the search did not reach goal granted; somebody waits";
     assert!(html::report(&report).contains(said));
-    assert!(junit::junit(&report).contains(said));
-    let comment = markdown::markdown(&report);
+    assert!(junit::junit(&report, &[]).contains(said));
+    let comment = markdown::markdown(&report, &[]);
     assert!(comment.contains(said));
     assert!(
         comment.contains("a test | - | \u{274c} mutual-exclusion | \u{274c} token-order |"),
@@ -224,16 +224,16 @@ fn a_search_that_did_not_look_reads_as_held_nowhere() {
 #[test]
 fn a_ci_sees_them_in_the_suite_of_their_lock() {
     let count = |text: &str, what: &str| text.matches(what).count();
-    let alone = junit::junit(&compared(1, 2).1);
+    let alone = junit::junit(&compared(1, 2).1, &[]);
     let report = joined([sample::check("ttl"), sample::check("ttl-naive")]);
-    let text = junit::junit(&report);
+    let text = junit::junit(&report, &[]);
     assert_eq!(count(&text, "<testcase"), count(&alone, "<testcase") + 4);
     assert_eq!(count(&text, "<testsuite "), 2);
     assert_eq!(count(&text, "<failure"), 0);
     let case = "classname=\"ttl.model: 1 server, 2 clients, a storage of a test\"";
     assert_eq!(count(&text, case), 2);
     let wrong = joined([sample::wrong("ttl")]);
-    let text = junit::junit(&wrong);
+    let text = junit::junit(&wrong, &[]);
     assert_eq!(count(&text, "<failure"), 2);
     for part in ["type=\"regression\"", "type=\"blind\"", "   2  c2 is granted &lt;L1&gt; too"] {
         assert!(text.contains(part), "no `{part}` in:\n{text}");

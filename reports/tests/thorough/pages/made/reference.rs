@@ -4,12 +4,12 @@ use super::super::TREE;
 use super::super::source_docs::{Member, members};
 use super::{code, table};
 use crate::program::{command, stdout};
-use locklab::scenarios::scenario::{DURATIONS, Scenario, numbers};
-use locklab::sim::fault::{FaultGroup, FaultSpec, TARGET_NAMES};
-use locklab::spec::Goal;
+use locklab_contract::goal::Goal;
+use locklab_scenarios::scenario::{DURATIONS, Scenario, numbers};
+use locklab_sim::fault::{FaultGroup, FaultSpec, TARGET_NAMES};
 use std::path::{Path, PathBuf};
 
-const SCENARIO: &str = "scenarios/core/src/scenario.rs";
+const SCENARIO: &str = "scenarios/src/scenario.rs";
 const WORKLOAD: &str = "protocols/contract/src/application/workload.rs";
 const NETWORK: &str = "sim/src/network.rs";
 
@@ -21,7 +21,7 @@ const NETWORK: &str = "sim/src/network.rs";
 pub(super) fn part(name: &str) -> String {
     match name {
         "scenario" => keys(SCENARIO, "Scenario", ""),
-        "client" => words("scenarios/core/src/scenario/nodes.rs", "ClientSettings", "key"),
+        "client" => words("scenarios/src/scenario/nodes.rs", "ClientSettings", "key"),
         "workload" => keys(WORKLOAD, "Workload", "workload"),
         "network" => keys(NETWORK, "Network", "network") + "\n" + &words(NETWORK, "Link", "key"),
         "delays" => words("sim/src/network/delay.rs", "Delay", "delay"),
@@ -44,8 +44,8 @@ pub(super) fn part(name: &str) -> String {
 fn words(file: &str, item: &str, head: &str) -> String {
     let rows = members(file, item).into_iter().map(|member| {
         let fields = member.fields.iter();
-        let fields = fields
-            .map(|field| format!(" {}: {}", code(&with_preferred_keys(&field.name)), field.about));
+        let fields =
+            fields.map(|field| format!(" {}: {}", code(&with_min_first(&field.name)), field.about));
         [code(&member.name), member.about.clone() + &fields.collect::<String>()]
     });
     table([head, "meaning"], rows)
@@ -82,7 +82,7 @@ fn keys(file: &str, item: &str, within: &str) -> String {
         let takes = takes(&path, &member);
         let default = match usual.get(key).or_else(|| usual.get(&member.name)) {
             _ if key == "name" => "required".to_owned(),
-            Some(value) if takes != "a table" => code(&with_preferred_keys(&value.to_string())),
+            Some(value) if takes != "a table" => code(&with_min_first(&value.to_string())),
             _ => String::new(),
         };
         Some([code(key), member.about.clone(), takes, default])
@@ -90,19 +90,24 @@ fn keys(file: &str, item: &str, within: &str) -> String {
     table(["key", "meaning", "values", "default"], rows)
 }
 
-/// Replaces the Rust names of a range's limits with the keys that the manual uses.
-fn with_preferred_keys(text: &str) -> String {
-    text.replace("least", "min").replace("most", "max")
+/// Reorders a range, whose keys TOML sorts by name.
+fn with_min_first(text: &str) -> String {
+    let reordered = text.split_once("max = ").and_then(|(start, rest)| {
+        let (max, rest) = rest.split_once(", min = ")?;
+        let (min, end) = rest.split_once(" }")?;
+        Some(format!("{start}min = {min}, max = {max} }}{end}"))
+    });
+    reordered.unwrap_or_else(|| text.to_owned())
 }
 
 /// The values of a key.
 fn takes(path: &str, member: &Member) -> String {
     if let Some(number) = numbers().find(|number| number.path == path) {
-        return format!("{} to {}", number.least, number.most);
+        return format!("{} to {}", number.min, number.max);
     }
     if let Some(duration) = DURATIONS.iter().find(|duration| duration.path == path) {
         let span = if member.of == "Span" { ", or `{ min, max }`" } else { "" };
-        return format!("a duration from {} to {}{span}", duration.least, duration.most);
+        return format!("a duration from {} to {}{span}", duration.min, duration.max);
     }
     let words = |file, item| {
         let values = members(file, item).into_iter().map(|value| code(&value.name));
@@ -190,7 +195,7 @@ fn scenario_files() -> Vec<String> {
     let locks = super::lock_folders().into_iter();
     let locks = locks.map(|lock| super::lock_directory(&lock).join("scenarios"));
     let folders = std::iter::once(tree.join("scenarios/catalogue")).chain(locks);
-    let folders = folders.chain([tree.join("scenarios/core/catalogue-async")]);
+    let folders = folders.chain([tree.join("scenarios/catalogue-async")]);
     let mut texts = Vec::new();
     for folder in folders {
         let entries = std::fs::read_dir(folder).into_iter().flatten();
@@ -204,7 +209,7 @@ fn scenario_files() -> Vec<String> {
 }
 
 fn guarantees() -> String {
-    let rows = locklab::contract::Guarantee::ALL.iter().map(|guarantee| {
+    let rows = locklab_contract::contract::Guarantee::ALL.iter().map(|guarantee| {
         let [about, shared] = [guarantee.about(), guarantee.about_sharing()].map(str::to_owned);
         [code(guarantee.name()), about, shared]
     });

@@ -1,7 +1,7 @@
 //! The validation page, from the recorded results.
 
 use super::{code, table};
-use locklab::scenarios::validation::{Agreement, Evidence, Measured, results};
+use locklab_limits::validation::{Agreement, Evidence, Measured, results};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns the summary, the table of results, and the limits of the comparison.

@@ -7,16 +7,26 @@ use super::resolve::Found;
 use super::time::Unit;
 use super::{Outcome, Stop, Turn, fail};
 use libc::*;
-use locklab_core::contract::Clock;
+use locklab_contract::contract::Clock;
 use nix::sys::stat::{UtimensatFlags, utimensat};
 use nix::sys::time::TimeSpec;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+/// A path among the arguments of a system call.
+#[derive(Clone, Copy)]
+struct PathArgument {
+    /// The descriptor of the directory at which a relative path starts.
+    start: i32,
+    /// Its position among the arguments.
+    index: usize,
+}
+
 impl Turn<'_> {
     pub(super) fn change_call(&mut self, number: c_long) -> Option<Outcome> {
         let follows_unless = |flags: i32| flags & AT_SYMLINK_NOFOLLOW == 0;
-        let (plain, at) = (|index| (AT_FDCWD, index), |index| (self.start_of(index), index));
+        let plain = |index| PathArgument { start: AT_FDCWD, index };
+        let at = |index| PathArgument { start: self.start_of(index), index };
         Some(match number {
             SYS_mkdir => self.create(plain(0), None),
             SYS_mkdirat => self.create(at(1), None),
@@ -44,9 +54,9 @@ impl Turn<'_> {
         })
     }
 
-    fn find_argument(&mut self, (start, index): (i32, usize), follows: bool) -> Outcome<Found> {
-        let path = self.read_path(self.arg(index))?;
-        self.find(start, &path, follows)
+    fn find_argument(&mut self, name: PathArgument, follows: bool) -> Outcome<Found> {
+        let path = self.read_path(self.arg(name.index))?;
+        self.find(name.start, &path, follows)
     }
 
     /// Prepares for adding or removing a name. A real directory with entries cannot be moved.
@@ -130,14 +140,14 @@ impl Turn<'_> {
     }
 
     /// Creates a directory, a symbolic link, or a hard link to `original`.
-    fn create(&mut self, name: (i32, usize), original: Option<((i32, usize), bool)>) -> Outcome {
+    fn create(&mut self, name: PathArgument, original: Option<(PathArgument, bool)>) -> Outcome {
         let mut found = self.find_argument(name, false)?;
         if self.status_of(&found.place).is_some() {
             return fail(EEXIST);
         }
         self.own_name(&mut found, EEXIST)?;
         let Some((original, follows)) = original else {
-            self.execute_on(&[(name.1, &found)])?;
+            self.execute_on(&[(name.index, &found)])?;
             self.created(&found.place);
             return Ok(0);
         };
@@ -148,12 +158,12 @@ impl Turn<'_> {
             (None, Some(status)) if status.is_dir() => return fail(EPERM),
             (None, Some(_)) => self.take_over(&mut source)?,
         }
-        self.execute_on(&[(original.1, &source), (name.1, &found)])?;
+        self.execute_on(&[(original.index, &source), (name.index, &found)])?;
         self.named(&found.place, Some(Naming::Created(self.host_path(&found.place))));
         Ok(0)
     }
 
-    fn remove(&mut self, name: (i32, usize)) -> Outcome {
+    fn remove(&mut self, name: PathArgument) -> Outcome {
         let mut found = self.find_argument(name, false)?;
         let status = self.status_of(&found.place).ok_or(Stop::Errno(ENOENT))?;
         let removes_directory = match self.request.number as c_long {
@@ -165,12 +175,12 @@ impl Turn<'_> {
         }
         self.own_name(&mut found, ENOTEMPTY)?;
         let removal = self.removal(&found.place);
-        self.execute_on(&[(name.1, &found)])?;
+        self.execute_on(&[(name.index, &found)])?;
         self.named(&found.place, removal);
         Ok(0)
     }
 
-    fn rename(&mut self, old: (i32, usize), new: (i32, usize)) -> Outcome {
+    fn rename(&mut self, old: PathArgument, new: PathArgument) -> Outcome {
         let (mut from, mut to) = (self.find_argument(old, false)?, self.find_argument(new, false)?);
         self.status_of(&from.place).ok_or(Stop::Errno(ENOENT))?;
         // Callers then copy the directory, as they do between file systems.
@@ -180,7 +190,7 @@ impl Turn<'_> {
             && (self.request.number != SYS_renameat2 as u64
                 || self.arg(4) as u32 & RENAME_EXCHANGE == 0);
         let replaced = self.removal(&to.place).filter(|_| is_undoable);
-        self.execute_on(&[(old.1, &from), (new.1, &to)])?;
+        self.execute_on(&[(old.index, &from), (new.index, &to)])?;
         let renamed =
             Naming::Renamed { from: self.host_path(&from.place), to: self.host_path(&to.place) };
         self.named(&from.place, None);
@@ -195,7 +205,7 @@ impl Turn<'_> {
     }
 
     /// Returns `None` for a real directory or device, whose attributes stay as they are.
-    fn own_attributes(&mut self, name: (i32, usize), follows: bool) -> Outcome<Option<Found>> {
+    fn own_attributes(&mut self, name: PathArgument, follows: bool) -> Outcome<Option<Found>> {
         let mut found = self.find_argument(name, follows)?;
         let status = self.status_of(&found.place).ok_or(Stop::Errno(ENOENT))?;
         if found.place.layer == Layer::Base {
@@ -208,20 +218,21 @@ impl Turn<'_> {
         self.take_over(&mut found).map(|()| Some(found))
     }
 
-    fn set_attributes(&mut self, name: (i32, usize), follows: bool) -> Outcome {
+    fn set_attributes(&mut self, name: PathArgument, follows: bool) -> Outcome {
         let Some(found) = self.own_attributes(name, follows)? else { return Ok(0) };
         if self.request.number != SYS_truncate as u64 {
-            return self.execute_on(&[(name.1, &found)]);
+            return self.execute_on(&[(name.index, &found)]);
         }
         self.before_truncation(&found.place, self.arg(1));
-        self.execute_on(&[(name.1, &found)])?;
+        self.execute_on(&[(name.index, &found)])?;
         self.touch(&found.place, &found.place.stored);
         Ok(0)
     }
 
     /// Sets a modification time. The pair of times follows the path, in whole seconds or in `unit`.
-    fn set_time(&mut self, name: (i32, usize), unit: Option<Unit>, follows: bool) -> Outcome {
-        let (address, now) = (self.arg(name.1 + 1), self.kernel.read_clock(self.node, Clock::Wall));
+    fn set_time(&mut self, name: PathArgument, unit: Option<Unit>, follows: bool) -> Outcome {
+        let (address, now) =
+            (self.arg(name.index + 1), self.kernel.read_clock(self.node, Clock::Wall));
         let time = match unit {
             _ if address == 0 => Some(now),
             None => Some(Unit::Nanos.join(self.read_words::<2>(address)?[1], 0)?),
@@ -231,8 +242,10 @@ impl Turn<'_> {
                 [_, _, seconds, fraction] => Some(unit.join(seconds, fraction)?),
             },
         };
-        let (found, is_open) = match self.arg(name.1) {
-            0 if self.own_open_file(name.0)? => (self.place_of(name.0)?.map(Found::from), true),
+        let (found, is_open) = match self.arg(name.index) {
+            0 if self.own_open_file(name.start)? => {
+                (self.place_of(name.start)?.map(Found::from), true)
+            }
             0 => return Ok(0),
             _ => (self.own_attributes(name, follows)?, false),
         };
@@ -248,7 +261,7 @@ impl Turn<'_> {
         let start = self.guest.scratch(&[&times, text, b"\0"].concat());
         let (path, flags) =
             path.map_or((0, 0), |_| (start + times.len() as u64, AT_SYMLINK_NOFOLLOW));
-        self.execute(SYS_utimensat, &[name.0 as u64, path, start, flags as u64])
+        self.execute(SYS_utimensat, &[name.start as u64, path, start, flags as u64])
     }
 
     /// Gives a stored path at or above `place` the node's time.

@@ -37,15 +37,16 @@ impl<'a> Turn<'a> {
 
     fn transfer_handler(number: c_long) -> Option<Handler<'a>> {
         Some(match number {
-            SYS_read => {
-                |turn, file| turn.receive_datagram(file, &[turn.pair(1)], 0, NO_NAME).map(first)
-            }
+            SYS_read => |turn, file| {
+                turn.receive_datagram(file, &[turn.pair(1)], 0, NO_NAME).map(|(length, _)| length)
+            },
             SYS_readv => |turn, file| {
                 let buffers = turn.vector(turn.arg(1), turn.arg(2))?;
-                turn.receive_datagram(file, &buffers, 0, NO_NAME).map(first)
+                turn.receive_datagram(file, &buffers, 0, NO_NAME).map(|(length, _)| length)
             },
             SYS_recvfrom => |turn, file| {
-                turn.receive_datagram(file, &[turn.pair(1)], turn.int(3), turn.pair(4)).map(first)
+                turn.receive_datagram(file, &[turn.pair(1)], turn.int(3), turn.pair(4))
+                    .map(|(length, _)| length)
             },
             SYS_recvmsg => Self::receive_datagram_message,
             SYS_write => |turn, file| turn.send_datagram(file, &[turn.pair(1)], 0, NO_NAME),
@@ -164,7 +165,13 @@ impl<'a> Turn<'a> {
         let message =
             Message { sender: source(from, self.ensure_bound(file)?, destination), bytes };
         let to = self.kernel.udp.owners.route(from, destination);
-        self.kernel.udp.outgoing.push_back(Datagram { from, to, destination, message });
+        self.kernel.udp.outgoing.push_back(Datagram {
+            from,
+            to,
+            destination,
+            message,
+            is_refusal: false,
+        });
         Ok(length)
     }
 
@@ -216,8 +223,4 @@ impl<'a> Turn<'a> {
         self.store_message_flags(if is_truncated { MSG_TRUNC } else { 0 });
         Ok(length)
     }
-}
-
-fn first((result, _): (i64, bool)) -> i64 {
-    result
 }

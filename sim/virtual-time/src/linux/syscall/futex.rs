@@ -3,7 +3,7 @@
 use super::super::process::{Reply, ThreadState};
 use super::{Outcome, Turn, Wait, fail};
 use libc::*;
-use locklab_core::contract::Clock;
+use locklab_contract::contract::Clock;
 
 const ALL_BITS: u32 = u32::MAX;
 

@@ -29,7 +29,7 @@ const PRIVATE: &[c_long] = &[
     SYS_execve, SYS_exit, SYS_exit_group, SYS_set_tid_address, SYS_wait4, SYS_waitid, SYS_getppid,
     SYS_getpgrp, SYS_rt_sigaction, SYS_tgkill, SYS_getrandom, SYS_uname, SYS_sysinfo, SYS_getrusage,
     SYS_times, SYS_sched_getaffinity, SYS_getcpu, SYS_sched_getparam, SYS_getpriority, SYS_prlimit64,
-    SYS_capget, SYS_prctl, SYS_mkdir,
+    SYS_capget, SYS_prctl, SYS_mkdir, SYS_getgroups,
 ];
 
 impl Turn<'_> {

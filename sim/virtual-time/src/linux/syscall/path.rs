@@ -10,7 +10,7 @@ use super::resolve::Found;
 use super::{Outcome, Stop, Turn, fail};
 use crate::GUEST_ROOT;
 use libc::*;
-use locklab_core::stable_hash::StableHasher;
+use locklab_contract::stable_hash::StableHasher;
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{DirEntryExt, FileTypeExt};

@@ -10,7 +10,7 @@ use super::signal::encode_signal_info;
 use super::{Outcome, Stop, Turn, Wait, fail};
 use crate::{Error, ExitStatus};
 use libc::*;
-use locklab_core::contract::Clock;
+use locklab_contract::contract::Clock;
 use std::os::unix::ffi::OsStrExt;
 
 /// The flags that store or clear a thread id. The host does that, with the virtual id.
@@ -112,9 +112,12 @@ impl Turn<'_> {
         let child = Process {
             real_pid,
             parent: self.pid,
+            parent_thread: self.tid,
             started: self.kernel.read_clock(self.node, Clock::Monotonic),
             clock_reads: 0,
             pending_signals: 0,
+            signal_threads: Default::default(),
+            last_substitute: pid,
             alarm: Timer::default(),
             ..self.kernel.process(self.pid).clone()
         };
@@ -189,6 +192,7 @@ impl Turn<'_> {
         self.guest.execute(SYS_exit, &[0])?;
         self.futex_wake(futex, i32::MAX, u32::MAX, false);
         self.kernel.remove_thread(self.tid);
+        self.kernel.redirect_signals(self.pid);
         Err(Stop::Exited)
     }
 

@@ -83,7 +83,8 @@ impl Turn<'_> {
 
     fn await_signal(&mut self) -> Outcome {
         let [set] = self.read_words(self.arg(0))?;
-        if let Some(signal) = lowest(self.kernel.pending_signals(self.tid) & set) {
+        self.request.awaited_signals = set;
+        if let Some(signal) = lowest(self.kernel.available_signals(self.tid) & set) {
             let is_for_thread = self.kernel.consume_signal(self.tid, signal);
             self.write(self.arg(1), &self.signal_info(signal, is_for_thread));
             return Ok(signal.into());

@@ -87,7 +87,7 @@ impl Turn<'_> {
             &mut FileKind::TcpSocket { address, options } => {
                 let address = self.free_address(file, address)?;
                 let backlog = (self.int(1) as u32 as usize).min(MAX_BACKLOG);
-                self.kernel.tcp.listen(file, (self.node, address), backlog, options);
+                self.kernel.tcp.listen(file, self.node, address, backlog, options);
                 self.kernel.file(file).kind = FileKind::TcpListener { address };
             }
             FileKind::UnixSocket { backlog, .. } => drop(backlog.get_or_insert_with(VecDeque::new)),
@@ -102,7 +102,7 @@ impl Turn<'_> {
             FileKind::TcpSocket { address, options } => {
                 let (remote, now) =
                     (self.read_destination(self.pair(1), address)?, self.kernel.now);
-                let end = self.kernel.tcp.connect((self.node, address), remote, options, now);
+                let end = self.kernel.tcp.connect(self.node, address, remote, options, now);
                 self.kernel.file(file).kind = FileKind::TcpStream(end);
                 self.await_connection(file, end, EINPROGRESS)
             }

@@ -83,7 +83,7 @@ impl Turn<'_> {
 
     /// The write follows at once if this returns 0. Otherwise other threads run, and it starts over.
     pub(super) fn note_write(&mut self) -> Outcome {
-        let (inode, range, syncs) = (self.pair(1), self.pair(3), self.int(5) != 0);
+        let (inode, (offset, length), syncs) = (self.pair(1), self.pair(3), self.int(5) != 0);
         if syncs {
             self.await_disk()?;
         }
@@ -92,28 +92,28 @@ impl Turn<'_> {
         }
         self.request.is_atomic = true;
         if syncs {
-            let (now, (offset, length)) = (self.kernel.now, range);
+            let now = self.kernel.now;
             self.disk().before_synchronous_write(now, inode, offset..offset.saturating_add(length));
         } else if self.disk().is_watched {
             let place = if self.disk().knows(inode) { None } else { self.place_of(self.int(0))? };
-            self.save(place.as_ref(), inode, range);
+            self.save(place.as_ref(), inode, offset, length);
         }
         Ok(0)
     }
 
     pub(super) fn before_truncation(&mut self, place: &Place, size: u64) {
         if let Some(status) = self.disk().is_watched.then(|| self.status_of(place)).flatten() {
-            self.save(Some(place), (status.dev(), status.ino()), (size, status.len()));
+            self.save(Some(place), (status.dev(), status.ino()), size, status.len());
         }
     }
 
     /// A change to a file that the host cannot open or read is durable at once.
-    fn save(&mut self, place: Option<&Place>, inode: Inode, range: (u64, u64)) {
+    fn save(&mut self, place: Option<&Place>, inode: Inode, offset: u64, length: u64) {
         let path = place.filter(|it| is_on_disk(it)).map(|it| self.host_path(it));
         let now = self.kernel.now;
         let disk = self.disk();
         let opened = path.filter(|_| !disk.knows(inode)).map_or(Ok(()), |it| disk.open(inode, &it));
-        if opened.and_then(|()| disk.before_write(now, inode, range)).is_err() {
+        if opened.and_then(|()| disk.before_write(now, inode, offset, length)).is_err() {
             disk.sync(inode);
         }
     }

@@ -1,13 +1,14 @@
 //! Facts about the machine, randomness, and the calls that have a fixed answer.
 
 use super::super::abi::MAX_TRANSFER;
+use super::super::directory::GUEST_GROUP;
 use super::super::machine::pid_number;
 use super::super::procfs::{KERNEL_RELEASE, MEMORY_BYTES};
 use super::super::recorder::call_name;
 use super::super::timer::SECOND;
 use super::{Outcome, Stop, Turn, fail};
 use libc::*;
-use locklab_core::contract::Clock;
+use locklab_contract::contract::Clock;
 
 /// Calls that succeed without an effect.
 #[rustfmt::skip]
@@ -41,8 +42,11 @@ const EXTENDED_ATTRIBUTES: &[c_long] = &[
 
 #[rustfmt::skip]
 const CREDENTIAL_CHANGES: &[c_long] = &[
-    SYS_setuid, SYS_setgid, SYS_setreuid, SYS_setregid, SYS_setresuid, SYS_setresgid, SYS_setgroups,
+    SYS_setuid, SYS_setgid, SYS_setreuid, SYS_setregid, SYS_setresuid, SYS_setresgid,
 ];
+
+/// The most supplementary groups that a guest can set.
+const MAX_GROUPS: usize = 256;
 
 pub(super) fn has_fixed_answer(number: c_long) -> bool {
     [IGNORED, OPTIONAL, ABSENT, EXTENDED_ATTRIBUTES].iter().any(|calls| calls.contains(&number))
@@ -100,6 +104,8 @@ impl Turn<'_> {
             },
             // Callers then copy with `read` and `write`.
             SYS_sendfile | SYS_splice => fail(EINVAL),
+            SYS_setgroups => self.set_groups(),
+            SYS_getgroups => self.get_groups(),
             _ if CREDENTIAL_CHANGES.contains(&number) => self.change_credentials(),
             _ if IGNORED.contains(&number) => Ok(0),
             _ if OPTIONAL.contains(&number) => fail(ENOSYS),
@@ -138,6 +144,31 @@ impl Turn<'_> {
     pub(super) fn random_bytes(&mut self, count: usize) -> Vec<u8> {
         let entropy = &mut self.kernel.nodes[self.node.0].entropy;
         std::iter::repeat_with(|| entropy.number().to_le_bytes()).flatten().take(count).collect()
+    }
+
+    /// A guest that gives up root keeps the group with which it enters its directory.
+    fn set_groups(&mut self) -> Outcome {
+        let count = self.arg(0) as u32 as usize;
+        if count > MAX_GROUPS {
+            return fail(EINVAL);
+        }
+        let wanted = self.read(self.arg(1), count * size_of::<gid_t>())?;
+        let list = self.guest.scratch(&[&wanted[..], &GUEST_GROUP.to_le_bytes()].concat());
+        self.execute(SYS_setgroups, &[count as u64 + 1, list])
+    }
+
+    /// That group has no name, so it is hidden.
+    fn get_groups(&mut self) -> Outcome {
+        let tid = self.kernel.thread(self.tid).real_tid;
+        let status = std::fs::read_to_string(format!("/proc/{tid}/status")).unwrap_or_default();
+        let line = status.lines().find_map(|it| it.strip_prefix("Groups:")).unwrap_or_default();
+        let groups = line.split_whitespace().filter_map(|it| it.parse::<gid_t>().ok());
+        let groups = Vec::from_iter(groups.filter(|it| *it != GUEST_GROUP).map(u32::to_le_bytes));
+        match self.int(0) {
+            0 => Ok(groups.len() as i64),
+            room if room < groups.len() as i32 => fail(EINVAL),
+            _ => self.answer(1, &groups.concat(), groups.len() as i64),
+        }
     }
 
     /// The kernel forgets on such a change that the guest must die with the host.

@@ -4,7 +4,7 @@ use super::super::file::FileKind;
 use super::super::timer::{Deadline, SECOND, Timer};
 use super::{Outcome, Stop, Turn, Wait, fail};
 use libc::*;
-use locklab_core::contract::Clock;
+use locklab_contract::contract::Clock;
 
 /// The unit of the second field of a `timespec` or a `timeval`, in nanoseconds.
 #[derive(Clone, Copy, Debug)]

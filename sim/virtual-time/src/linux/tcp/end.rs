@@ -126,17 +126,19 @@ impl End {
     /// A client's end that is about to send SYN.
     pub(super) fn new(
         id: EndId,
-        nodes: (NodeId, NodeId),
-        addresses: (SocketAddrV4, SocketAddrV4),
+        node: NodeId,
+        peer_node: NodeId,
+        address: SocketAddrV4,
+        peer_address: SocketAddrV4,
         now: Time,
     ) -> Self {
         Self {
             id,
-            node: nodes.0,
-            peer_node: nodes.1,
-            address: addresses.0,
-            peer_address: addresses.1,
-            server_address: addresses.1,
+            node,
+            peer_node,
+            address,
+            peer_address,
+            server_address: peer_address,
             is_forwarded: false,
             listener: None,
             state: State::SynSent,

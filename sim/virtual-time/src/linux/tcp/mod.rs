@@ -99,8 +99,9 @@ pub(crate) struct Tcp {
     pub(super) forwards: BTreeMap<(Option<NodeId>, SocketAddrV4), (NodeId, u16)>,
     /// The nodes that neither send nor answer.
     pub(super) powered_off: BTreeSet<NodeId>,
-    /// For each end that timed out while its peer's was open: its node, the peer's node and the time.
-    pub(super) abandoned: Vec<(NodeId, NodeId, Time)>,
+    /// For each connection of which only one end is left: the node of the lost end, that of the open
+    /// one, and since when.
+    pub(super) abandoned: BTreeMap<ConnectionId, (NodeId, NodeId, Time)>,
     ends: BTreeMap<EndId, End>,
     listeners: BTreeMap<FileId, Listener>,
     owners: PortOwners,
@@ -116,6 +117,23 @@ impl Tcp {
         end.last_arrival
     }
 
+    /// Records that the network has dropped a segment. Nothing repeats a reset.
+    pub(super) fn lose(&mut self, segment: &Segment, now: Time) {
+        if matches!(segment.body, Body::Reset) {
+            self.leave_half_open(segment.receiver, now);
+        }
+    }
+
+    /// Records that an end has lost its peer and has not been told.
+    fn leave_half_open(&mut self, id: EndId, now: Time) {
+        if let Some(end) = self.ends.get(&id)
+            && end.is_established()
+            && !end.has_received_fin
+        {
+            self.abandoned.entry(id.connection).or_insert((end.peer_node, end.node, now));
+        }
+    }
+
     /// Resets `node`'s ends of its connections with `peer`, without a packet. Returns how many.
     pub(super) fn reset_connections(&mut self, node: NodeId, peer: NodeId) -> usize {
         let ids =
@@ -125,12 +143,7 @@ impl Tcp {
     }
 
     /// Replaces `length` unread bytes, which precede the last `later` ones.
-    pub(super) fn replace_unread(
-        &mut self,
-        id: EndId,
-        (length, later): (usize, usize),
-        bytes: &[u8],
-    ) {
+    pub(super) fn replace_unread(&mut self, id: EndId, length: usize, later: usize, bytes: &[u8]) {
         let Some(End { inbox, .. }) = self.ends.get_mut(&id) else { return };
         let Some(start) = inbox.len().checked_sub(length + later) else { return };
         let rest = inbox.split_off(start + length);

@@ -66,7 +66,7 @@ impl Tcp {
             listener: Some(id),
             is_between_guests: client.is_between_guests,
             options: listener.options,
-            ..End::new(syn.receiver, (syn.to, syn.from), (address, peer_address), now)
+            ..End::new(syn.receiver, syn.to, syn.from, address, peer_address, now)
         };
         self.ends.insert(syn.receiver, end);
         self.update(syn.receiver, |end, effects| end.send(Body::SynAck, false, effects));

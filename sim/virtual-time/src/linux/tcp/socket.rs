@@ -26,7 +26,8 @@ impl Tcp {
     pub(crate) fn listen(
         &mut self,
         id: FileId,
-        (node, address): (NodeId, SocketAddrV4),
+        node: NodeId,
+        address: SocketAddrV4,
         backlog: usize,
         options: Options,
     ) {
@@ -51,7 +52,8 @@ impl Tcp {
     /// Starts a handshake from a socket that is bound to `bound`, or from any port if that is 0.
     pub(crate) fn connect(
         &mut self,
-        (node, mut bound): (NodeId, SocketAddrV4),
+        node: NodeId,
+        mut bound: SocketAddrV4,
         destination: SocketAddrV4,
         options: Options,
         now: Time,
@@ -64,8 +66,8 @@ impl Tcp {
         let forward = |from| self.forwards.get(&(from, destination)).copied();
         let forward = forward(Some(node)).or_else(|| forward(None));
         let (server, server_address) = self.route(node, destination, forward);
-        let addresses = (source(node, bound, destination), destination);
-        let (end, is_forwarded) = (End::new(id, (node, server), addresses, now), forward.is_some());
+        let end = End::new(id, node, server, source(node, bound, destination), destination, now);
+        let is_forwarded = forward.is_some();
         self.ends.insert(id, End { server_address, is_forwarded, options, ..end });
         self.update(id, |end, effects| end.send(Body::Syn, false, effects));
         id
@@ -97,7 +99,7 @@ impl Tcp {
         bytes: &[u8],
         now: Time,
     ) -> RequestId {
-        let id = self.connect((node, UNBOUND), address, Options::default(), now);
+        let id = self.connect(node, UNBOUND, address, Options::default(), now);
         let request = RequestId(id.connection.0);
         self.update(id, |end, effects| {
             (end.owner, end.is_between_guests) = (Owner::Caller(request), false);

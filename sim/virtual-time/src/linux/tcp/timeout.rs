@@ -18,6 +18,8 @@ const CONNECT_TIMEOUT: u64 = 127 * SECOND;
 const ACCEPT_TIMEOUT: u64 = 63 * SECOND;
 /// `tcp_retries2` = 15.
 const SEND_TIMEOUT: u64 = 924_600 * MILLISECOND;
+/// `tcp_orphan_retries` = 0, which stands for 8.
+const ORPHAN_TIMEOUT: u64 = 102_200 * MILLISECOND;
 /// `tcp_fin_timeout`.
 const FIN_TIMEOUT: u64 = 60 * SECOND;
 
@@ -51,12 +53,8 @@ impl Tcp {
             }
             action
         });
-        if action.flatten() == Some(Action::GiveUp)
-            && let Some(peer) = self.ends.get(&id.peer())
-            && peer.is_established()
-            && !peer.has_received_fin
-        {
-            self.abandoned.push((peer.peer_node, peer.node, now));
+        if action.flatten() == Some(Action::GiveUp) {
+            self.leave_half_open(id.peer(), now);
         }
     }
 
@@ -95,20 +93,7 @@ impl End {
     /// What happens next if nothing arrives, and when.
     fn next_action(&self) -> Option<(u64, Action)> {
         if self.awaits_ack() {
-            let since = self.waiting_since.0;
-            let (rto, give_up) = match (self.state, self.user_timeout()) {
-                (State::SynReceived, _) => (HANDSHAKE_RTO, since + ACCEPT_TIMEOUT),
-                (State::SynSent, user) => (HANDSHAKE_RTO, since + user.unwrap_or(CONNECT_TIMEOUT)),
-                (_, Some(user)) => (MIN_RTO, since + user),
-                // A peer that answers window probes may keep its window closed for ever.
-                (_, None) if self.in_flight == 0 => {
-                    (MIN_RTO, since.max(self.last_heard.0) + SEND_TIMEOUT)
-                }
-                (_, None) => (MIN_RTO, since + SEND_TIMEOUT),
-            };
-            let backoff = (rto << self.retransmissions.min(10)).min(MAX_RTO);
-            let retransmit = (self.last_transmission.0 + backoff, Action::Retransmit);
-            Some(retransmit.min((give_up, Action::GiveUp)))
+            Some(self.next_retransmission())
         } else if self.state == State::Failed {
             None
         } else if self.owner == Owner::Nobody {
@@ -116,6 +101,24 @@ impl End {
         } else {
             self.options.keep_alive.then(|| self.next_keep_alive())
         }
+    }
+
+    fn next_retransmission(&self) -> (u64, Action) {
+        let rto = if self.is_established() { MIN_RTO } else { HANDSHAKE_RTO };
+        let backoff = (rto << self.retransmissions.min(10)).min(MAX_RTO);
+        let (since, next) = (self.waiting_since.0, self.last_transmission.0 + backoff);
+        // A peer that answers window probes may keep its window closed.
+        let silent_since = if self.in_flight == 0 { since.max(self.last_heard.0) } else { since };
+        let give_up = match (self.state, self.user_timeout(), self.owner) {
+            (State::SynReceived, ..) => since + ACCEPT_TIMEOUT,
+            (State::SynSent, user, _) => since + user.unwrap_or(CONNECT_TIMEOUT),
+            (_, Some(user), _) => since + user,
+            // A closed socket gives up in place of a retransmission, even if it was closed late.
+            (.., Owner::Nobody) if backoff == MAX_RTO => next,
+            (.., Owner::Nobody) => next.max(silent_since + ORPHAN_TIMEOUT),
+            _ => silent_since + SEND_TIMEOUT,
+        };
+        (next, Action::Retransmit).min((give_up, Action::GiveUp))
     }
 
     fn next_keep_alive(&self) -> (u64, Action) {

@@ -2,9 +2,9 @@
 //! operation.
 
 use super::{BudgetExceeded, History, Layout, LockSemantics};
-use crate::contract::Mode;
-use crate::id::{ClientId, Incarnation, Owner, Token};
 use crate::spec::linearizable::history::{LockAction, LockOperation, OperationOutcome};
+use locklab_contract::contract::Mode;
+use locklab_contract::id::{ClientId, Incarnation, Owner, Token};
 use std::collections::BTreeMap;
 
 /// The owner of a lock that anybody may release.

@@ -2,10 +2,10 @@
 
 use super::BudgetExceeded;
 use super::plan::{Demand, Moment, Plan, Task};
-use crate::contract::Sharing;
-use crate::id::Owner;
 use crate::spec::linearizable::history::LockAction;
 use crate::spec::linearizable::semantics::{LockSemantics, LockState};
+use locklab_contract::contract::Sharing;
+use locklab_contract::id::Owner;
 use std::collections::BTreeMap;
 
 /// The result of a search.

@@ -1,8 +1,8 @@
 //! The open cores of one lock, and which of them conflict.
 
 use super::{Cause, MutexSemantics};
-use crate::contract::{Mode, Sharing};
-use crate::id::Owner;
+use locklab_contract::contract::{Mode, Sharing};
+use locklab_contract::id::Owner;
 use std::collections::BTreeMap;
 
 /// The open cores at one lock.

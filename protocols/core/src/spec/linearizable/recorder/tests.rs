@@ -1,6 +1,6 @@
 use super::*;
-use crate::id::Token;
 use crate::spec::linearizable::cases::owner;
+use locklab_contract::id::Token;
 
 const LOCK: LockId = LockId(1);
 const OK: OperationOutcome = OperationOutcome::Ok(None);

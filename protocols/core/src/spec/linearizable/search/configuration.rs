@@ -1,9 +1,9 @@
 //! A configuration: one possible state of a lock, with the operations that led to it.
 
-use crate::contract::{Mode, Sharing};
-use crate::id::{Owner, Token};
 use crate::spec::linearizable::history::{LockAction, OperationOutcome};
 use crate::spec::linearizable::mutex::{Mutex, MutexSemantics};
+use locklab_contract::contract::{Mode, Sharing};
+use locklab_contract::id::{Owner, Token};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An operation that was called and has not returned.

@@ -1,7 +1,7 @@
 use super::super::cases::{broken, fits, history, owner};
 use super::super::{Budget, HistoryVerdict, check};
 use super::*;
-use crate::id::Token;
+use locklab_contract::id::Token;
 use std::fmt::Write;
 
 #[test]

@@ -2,7 +2,7 @@
 
 use crate::error::CliError;
 use crate::input::read_text;
-use crate::options::adapter::OptionMap;
+use crate::options::adapter::{OptionMap, without_secrets};
 use std::io;
 use std::path::Path;
 
@@ -20,5 +20,8 @@ pub(super) fn load(directory: &Path) -> Result<OptionMap, CliError> {
 
 /// Writes them even if there are none, to replace those of an earlier failure.
 pub(super) fn save(directory: &Path, options: &OptionMap) -> io::Result<()> {
-    std::fs::write(directory.join(FILE), serde_json::to_string_pretty(options)? + "\n")
+    std::fs::write(
+        directory.join(FILE),
+        serde_json::to_string_pretty(&without_secrets(options))? + "\n",
+    )
 }

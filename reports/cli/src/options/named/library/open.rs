@@ -7,13 +7,14 @@ use super::used;
 use crate::error::CliError;
 use crate::options::adapter::{self, OptionMap};
 use crate::output::{self, note};
-use locklab_formats::ReplayCommands;
-use locklab_formats::visible::visible;
-use locklab_scenarios::artifact::Programs;
+use locklab_real as real;
+use locklab_real::application_test::{Application, Overrides};
+use locklab_real::{Site, VirtualLibrary};
+use locklab_scenarios::any_lock::Programs;
 use locklab_scenarios::program;
-use locklab_scenarios::real::application_test::{Application, Overrides};
-use locklab_scenarios::real::{self, Site, VirtualLibrary};
 use locklab_scenarios::registry::Registry;
+use locklab_scenarios::replay_commands::ReplayCommands;
+use locklab_text::visible::visible;
 use std::path::Path;
 use std::time::Duration;
 
@@ -38,8 +39,9 @@ pub(super) fn by_arguments(
 pub(crate) fn find_library(
     adapter_argument: &str,
     server_argument: Option<&str>,
-    options: OptionMap,
+    mut options: OptionMap,
 ) -> Result<(real::Adapter, real::Recipe), CliError> {
+    real::secrets::restore_options(&mut options).map_err(CliError::asked)?;
     let mut adapter = real::adapter(adapter_argument).map_err(CliError::asked)?;
     if !options.is_empty() {
         adapter.about.about += &format!(" ({})", adapter::arguments(&options).trim_start());
@@ -91,8 +93,8 @@ pub(crate) fn open_library(
     let site = new_site()?;
     let warn = |problem: &str| output::tell(&format!("warning: {problem}"));
     let library = match used_for {
-        Use::Scenarios => VirtualLibrary::open(site, (adapter, recipe), warn),
-        Use::Cases(lease) => real::library_test::open(site, (adapter, recipe), lease, warn),
+        Use::Scenarios => VirtualLibrary::open(site, adapter, recipe, warn),
+        Use::Cases(lease) => real::library_test::open(site, adapter, recipe, lease, warn),
     };
     let library = library.map_err(CliError::asked)?;
     let (adapter, server) = library.sources();
@@ -128,7 +130,8 @@ pub(super) fn by_name(
 /// Adds the library of an artifact.
 pub(super) fn recorded(
     registry: Registry,
-    (programs, directory): (&Programs, &Path),
+    programs: &Programs,
+    directory: &Path,
     options: &OptionMap,
 ) -> Result<Registry, CliError> {
     let (adapter, server) = locate(programs, directory)?;
@@ -188,9 +191,8 @@ pub(crate) fn open_application(
     overrides: Overrides,
     quiet: bool,
 ) -> Result<Application, CliError> {
-    let application =
-        Application::open_with_progress(new_site()?, directory, overrides, &|it| note(quiet, it))
-            .map_err(CliError::asked)?;
+    let application = Application::open(new_site()?, directory, overrides, &|it| note(quiet, it))
+        .map_err(CliError::asked)?;
     let (directory, servers) = application.sources();
     used::record(&directory, &servers);
     Ok(application)

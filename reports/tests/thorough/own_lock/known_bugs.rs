@@ -1,0 +1,56 @@
+//! A known bug, or a fault outside the promises, hides no second cause.
+
+use super::with;
+use locklab_contract::contract::Guarantee;
+use locklab_formats::gate::{Excuse, Finding};
+use locklab_scenarios::judge::{Cause, Totals};
+use locklab_scenarios::promise::promised;
+use locklab_scenarios::scenario::{KnownLocks, Scenario};
+use locklab_scenarios::search::standard::{Failure, Outcome, Scope};
+use locklab_sim::Recording;
+use std::collections::BTreeSet;
+
+const GUARANTEE: Guarantee = Guarantee::MutualExclusion;
+
+fn failures(mistake: &'static str) -> Vec<Failure> {
+    with(mistake, |locks| {
+        let outcome = Scope::Random.search_beyond(&locks.entries()[0], 1_500, &|_| true);
+        let Outcome::Failed(mut all) = outcome else { panic!("{mistake}: {outcome:?}") };
+        all.retain(|failure| failure.guarantee == GUARANTEE);
+        assert!(!all.is_empty(), "{mistake}");
+        all
+    })
+}
+
+#[test]
+fn a_known_bug_of_a_search_covers_only_its_own_kinds_of_fault() {
+    let finding = Finding::new("quorum-lease", Scope::Random.name(), GUARANTEE);
+    let (known, other) = (failures("wall-clock"), failures("no-sync"));
+    let baseline =
+        with("wall-clock", |locks| finding.clone().with_cause(&locks.entries()[0], &known));
+    let baseline = BTreeSet::from([baseline]);
+    let excuse = |mistake, failures: &[Failure]| {
+        with(mistake, |locks| finding.excuse(Some(&baseline), &locks.entries()[0], failures))
+    };
+    assert_eq!(excuse("wall-clock", &known), Excuse::Accepted);
+    assert_eq!(excuse("no-sync", &other), Excuse::OtherCause);
+}
+
+#[test]
+fn a_pause_beyond_the_promise_does_not_excuse_a_bug_after_a_crash() {
+    let Failure { mut scenario, seed, .. } = failures("no-sync").remove(0);
+    let text = "name = \"pause\"\n[[fault]]\nwhen = { event = \"checked\" }\n\
+                pause = { target = \"subject\", for = \"25s\" }\n";
+    let pause = Scenario::from_toml_for("pause", text, &KnownLocks::builtin()).unwrap();
+    scenario.faults.extend(pause.faults);
+    let cause = |mistake| {
+        with(mistake, |locks| {
+            let lock = locks.entries()[0].build(&scenario);
+            assert!(!promised(&*lock, &scenario).contains(&GUARANTEE));
+            let outcome = lock.run(&scenario, seed, Recording::Nothing);
+            let counts = &Totals::examined(&*lock, &scenario, outcome).guarantees[&GUARANTEE];
+            (counts.broken, counts.first_cause)
+        })
+    };
+    assert_eq!([cause("none"), cause("no-sync")], [(1, Cause::Scenario), (1, Cause::NotTheFault)]);
+}

@@ -1,0 +1,85 @@
+//! Runs the world, and passes its events to the tracer, the adapters and the cluster.
+
+use super::VirtualEnvironment;
+use crate::virtual_time::{engine_error, rejections};
+use locklab_contract::time::Time;
+use locklab_driver::RealError;
+use locklab_driver::environment::Notice;
+use locklab_virtual_time::Event;
+
+impl VirtualEnvironment {
+    /// Runs the world until one event or the cluster's next deadline, at most until `deadline`.
+    /// Returns true if there is output for the host.
+    pub(super) fn step(
+        &mut self,
+        deadline: Time,
+        notices: &mut Vec<Notice>,
+    ) -> Result<bool, RealError> {
+        let limit = self.cluster.next_deadline().map_or(deadline, |at| at.min(deadline));
+        let limit = limit.max(self.world.now());
+        let has_output = loop {
+            match self.world.run_until(limit, &mut self.network).map_err(engine_error)? {
+                // Only traced runs see these, so they must not change when anything else happens.
+                Some(Event::Delivered(delivery)) => {
+                    let sent = self.run_time(delivery.sent);
+                    if let Some(edit) = self.tracer.delivery(self.world.now(), &delivery, sent) {
+                        rejections::apply(&mut self.world, &delivery, &edit);
+                    }
+                    if self.tracer.is_batch_full() {
+                        return Ok(true);
+                    }
+                }
+                Some(Event::Written(write)) => {
+                    self.tracer.write(&write);
+                    if let Some(id) = self.tracer.rejections.sprung.take() {
+                        notices.push(Notice::Caught(id));
+                        break false;
+                    }
+                }
+                Some(event) => break self.handle(event)?,
+                None => break false,
+            }
+        };
+        self.cluster.poll(&mut self.world, notices)?;
+        Ok(has_output)
+    }
+
+    /// Returns true if the event is output for the host.
+    pub(super) fn handle(&mut self, event: Event) -> Result<bool, RealError> {
+        let (Event::Stdout { process, .. }
+        | Event::Stderr { process, .. }
+        | Event::Exited { process, .. }) = event
+        else {
+            return self.cluster.handle(&mut self.world, &event).map(|()| false);
+        };
+        let now = self.world.now();
+        let client = self.adapters.iter().position(|it| it.process == Some(process));
+        let log = match client {
+            Some(client) => Some(&mut self.adapters[client].stderr),
+            None => self.cluster.log_of(process).map(|(_, log)| log),
+        };
+        log.into_iter().for_each(|log| log.note_missing(self.world.missing_features(process)));
+        match (client, event) {
+            (Some(client), Event::Stdout { bytes, .. }) => {
+                let adapter = &mut self.adapters[client];
+                adapter.decoder.push(&bytes, &mut adapter.output);
+                return Ok(true);
+            }
+            (Some(client), Event::Exited { status, .. }) => {
+                self.adapters[client].exit = Some(status);
+                return Ok(true);
+            }
+            (Some(client), Event::Stderr { bytes, .. }) => {
+                let lines = self.adapters[client].stderr.append(&bytes);
+                self.tracer.log_lines(now, self.layout.servers.len() + client, &lines);
+            }
+            (None, Event::Stdout { bytes, .. } | Event::Stderr { bytes, .. }) => {
+                if let Some((slot, log)) = self.cluster.log_of(process) {
+                    self.tracer.log_lines(now, slot, &log.append(&bytes));
+                }
+            }
+            (_, event) => self.cluster.handle(&mut self.world, &event)?,
+        }
+        Ok(false)
+    }
+}
