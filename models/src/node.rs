@@ -360,7 +360,7 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
                 }
                 Effect::Sync => system.sync(node),
                 Effect::ReadClock(_) => has_read_clock = true,
-                Effect::Draw(_) => {}
+                Effect::Draw(_) | Effect::Close(..) => {}
                 Effect::Notify(event) => {
                     let asks = matches!(event, Event::Work(WorkEvent::Acquires { .. }));
                     during.acquires = during.acquires.saturating_add(u8::from(asks));
@@ -471,6 +471,6 @@ fn with_clock<P: Protocol, C: Clone>(
 fn survives_crash<P: Protocol>(effect: &SystemEffect<P>) -> bool {
     match effect {
         Effect::Send { .. } | Effect::Write(_) | Effect::Sync | Effect::Notify(_) => true,
-        Effect::Arm { .. } | Effect::Disarm(_) | Effect::ReadClock(_) | Effect::Draw(_) => false,
+        Effect::Arm { .. } | Effect::Disarm(_) | Effect::ReadClock(_) | Effect::Draw(_) | Effect::Close(..) => false,
     }
 }

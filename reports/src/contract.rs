@@ -36,6 +36,8 @@
 //!    holds the lock and its write.
 //! 6. The results of [`Effects::read_clock`] and [`Effects::draw`] are the node's next inputs, in
 //!    request order. A crash or a pause may occur before they are delivered.
+//! 7. Datagrams may be lost, duplicated and reordered. On a simulated connection, messages arrive in
+//!    order and once, possibly long after a partition, unless the connection [ends](Node::disconnected).
 //!
 //! # A complete example
 //!
@@ -153,8 +155,8 @@
 //! ```
 
 pub use locklab_contract::contract::{
-    AgreementResult, Assumption, Clock, Codec, Command, Completion, Disk, DiskChange, Effects,
-    Facts, Fencing, Guarantee, Input, InputOf, LeaseEvent, LockEvent, LockSet, Mode, Never, Node,
+    AgreementResult, Assumption, Clock, Codec, Command, Completion, Disconnect, DisconnectReason, Disk, DiskChange, Effects,
+    Facts, Fencing, Guarantee, Input, InputOf, KeepAlive, LeaseEvent, LockEvent, LockSet, Mode, Never, Node,
     Opaque, OpaqueState, OperatorAct, Pace, Postcard, Promise, Promises, Protocol, Reading, Role,
     Semantics, Servers, Sharing, Side, SlotEvent, Span, Wire,
 };

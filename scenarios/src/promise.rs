@@ -20,6 +20,7 @@ mod breach;
 pub mod finite_work;
 mod pace;
 mod reach;
+mod retransmission;
 #[cfg(test)]
 mod tests;
 
@@ -50,6 +51,9 @@ pub fn inside(promise: &Promise, scenario: &Scenario) -> Result<(), OutsidePromi
         promise.assumes.iter().try_for_each(|assumption| {
             let violated =
                 |breach| OutsidePromise { premise: Premise::Declared(*assumption), breach };
+            if let Assumption::DelayAtMost(_) = assumption {
+                retransmission::is_unneeded(promise.guarantee, scenario).map_err(violated)?;
+            }
             keeps(*assumption, scenario).map_err(violated)
         })
     })

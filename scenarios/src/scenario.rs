@@ -59,7 +59,7 @@
 //! | `[lock]`, `[lock.NAME]` | [`LockSettings`] for all locks, or for one lock or family | the lock's defaults |
 //! | `[client.N]`, `[server.N]` | overrides for [one client](ClientSettings) or [one server](ServerSettings) | none |
 //! | `[workload]` | [`Workload`]; a range is `"1s"` or `{ min = "1s", max = "2s" }` | see the type |
-//! | `[network]` | [`Network`] | 1 to 10 ms, no loss |
+//! | `[network]` | [`Network`] | 1 to 10 ms, no loss, and each lock's native links |
 //! | `[network.topology]` | node locations and latencies: a [`Topology`](locklab_sim::network::Topology) | none |
 //! | `[[fault]]` | `when`, and one [kind](locklab_sim::fault::FaultSpec) of fault | no faults |
 //! | `[expect.LOCK]` | expected verdict of a guarantee: `broken`, `not-exercised`, `held`, `unknown` | see below |

@@ -60,6 +60,7 @@ impl From<&TraceEntry> for TraceLine {
                     Fate::Arrives(when) => format!("arrives at {}", when.0),
                     Fate::Lost => "lost".to_owned(),
                     Fate::Cut => "cut".to_owned(),
+                    Fate::Held => "held".to_owned(),
                 };
                 line(*from, "sent", format!("to {to}, {fate}: {message}"))
             }

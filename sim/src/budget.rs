@@ -33,6 +33,10 @@ const OF_NODE: u64 = 1 << 10;
 /// copies exist while it does.
 const OF_WAITING: u64 = 1 << 9;
 
+/// The hashed bytes that stand for a collection's allocation. A B-tree with one entry has room for
+/// eleven, so small maps take many times the size of their contents.
+const OF_COLLECTION: u64 = 1 << 7;
+
 const MIB: u64 = 1 << 20;
 
 /// Returns the minimum memory, in MiB, that a run with this many nodes needs before its first
@@ -67,8 +71,13 @@ impl Hasher for HashedBytes {
         self.0 += bytes.len() as u64;
     }
 
-    /// Counts 8 bytes on every platform.
-    fn write_usize(&mut self, _: usize) {
+    /// Counts a length, and the allocation of a collection that is not empty.
+    fn write_usize(&mut self, length: usize) {
+        self.0 += if length == 0 { 8 } else { OF_COLLECTION };
+    }
+
+    /// Counts the discriminant of an enum, with 8 bytes on every platform.
+    fn write_isize(&mut self, _: isize) {
         self.0 += 8;
     }
 
@@ -110,6 +119,8 @@ pub(crate) struct Budget {
     next_look: u64,
     /// Memory is measured early if more than this many messages and timers are pending.
     most_waiting: u64,
+    /// The event count and the bytes at the previous measurement.
+    last_look: (u64, u64),
 }
 
 impl Budget {
@@ -123,6 +134,7 @@ impl Budget {
             at_once: 0,
             next_look: 1,
             most_waiting: CHECK_INTERVAL,
+            last_look: (0, 0),
         }
     }
 
@@ -156,7 +168,12 @@ impl Budget {
     /// Records the run's bytes and its pending messages and timers. Returns the budget that they
     /// exceed, if any.
     pub(crate) fn look(&mut self, bytes: u64, waiting: usize) -> Option<EarlyEnd> {
-        self.next_look = self.events + CHECK_INTERVAL + bytes / COUNTED_IN_AN_EVENT;
+        let (then, before) = std::mem::replace(&mut self.last_look, (self.events, bytes));
+        // In a storm of large messages, look again before the same growth would reach the limit.
+        let growth = bytes.saturating_sub(before) / (self.events - then).max(1);
+        let room = self.max_memory.saturating_mul(MIB).saturating_sub(bytes);
+        let affordable = (room / growth.max(1)).min(bytes / COUNTED_IN_AN_EVENT);
+        self.next_look = self.events + CHECK_INTERVAL + affordable;
         self.most_waiting = CHECK_INTERVAL.max(2 * waiting as u64);
         (bytes / MIB >= self.max_memory).then_some(EarlyEnd::Memory(self.max_memory))
     }

@@ -48,6 +48,7 @@ pub mod sessions;
 mod stop;
 pub mod survey;
 mod target;
+pub mod tcp;
 pub mod trace;
 pub mod updates;
 mod world;

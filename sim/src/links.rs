@@ -9,6 +9,7 @@ use crate::node_set::NodeSet;
 use crate::outcome::Fate;
 use crate::rng::SimRng;
 use locklab_contract::id::{NodeId, ServerId};
+use locklab_contract::text::percent::Percent;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -120,6 +121,19 @@ impl Links {
             None => self.usual,
             Some(distances) => LinkQuality { delay: distances.delay(from, to), ..self.usual },
         }
+    }
+
+    /// Returns the faults that drop every message on a link.
+    #[inline]
+    pub(crate) fn blocking(&self, from: usize, to: usize) -> impl Iterator<Item = usize> + '_ {
+        let blocks = move |rule: &&LinkRule| {
+            let drops_all = match rule.policy {
+                LinkFault::Loss { percent } => Percent::from_field(percent) >= Percent::ALL,
+                policy => matches!(policy, LinkFault::Cut),
+            };
+            drops_all && rule.from.contains(from) && rule.to.contains(to)
+        };
+        self.rules.iter().filter(blocks).map(|rule| rule.fault)
     }
 
     /// Returns the faults that drop renewals on a link.

@@ -1,4 +1,4 @@
-//! The network model: message delay and loss.
+//! The network model: message delay and loss, and the kind of link.
 //!
 //! Percentage fields encode fractions. Read them with [`percent::Percent::from_field`].
 
@@ -16,6 +16,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Network {
+    /// Which links are connections.
+    pub transport: Transport,
     /// The one-way message delay, unless a topology is set.
     pub delay: Delay,
     /// The locations of the nodes and the latency between them.
@@ -30,6 +32,21 @@ pub struct Network {
     /// Per-link overrides. The last matching entry applies.
     #[serde(rename = "link", skip_serializing_if = "Vec::is_empty")]
     pub links: Vec<Link>,
+}
+
+/// Which links of a simulated lock are connections, and which carry datagrams.
+///
+/// A partition or a loss discards a datagram. A connection sends it again, and delivers it late.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Transport {
+    /// Connections for products and for the storage, and datagrams for other locks.
+    #[default]
+    Native,
+    /// Connections everywhere.
+    Connections,
+    /// Datagrams everywhere, except for a lock that needs connections.
+    Datagrams,
 }
 
 /// Settings that override the network's defaults on some links.

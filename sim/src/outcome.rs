@@ -188,4 +188,6 @@ pub enum Fate {
     Lost,
     /// Its link is cut.
     Cut,
+    /// Its connection holds it back, and delivers it when a retransmission succeeds.
+    Held,
 }

@@ -14,6 +14,7 @@ mod explore;
 mod faults;
 mod group_commit;
 mod node;
+mod ordering;
 mod orphans;
 mod panics;
 mod script;
@@ -42,7 +43,7 @@ use crate::sessions::ServerTracker;
 use crate::stop::runs_are_stopped;
 use crate::survey::Surveyor;
 use crate::trace::Trace;
-use connections::Connections;
+use connections::{Connections, EndId};
 use deadlines::Deadlines;
 use locklab_contract::contract::{Event, Guarantee, StorageEvent, forgo_node_copies};
 use locklab_contract::id::{ClientId, NodeId, ServerId};
@@ -52,6 +53,7 @@ use locklab_contract::system::{
 use locklab_contract::time::{Time, nanos};
 use locklab_core::spec::Verdict;
 use node::NodeState;
+use ordering::Orderings;
 use orphans::Orphans;
 use script::Script;
 use std::sync::Arc;
@@ -59,8 +61,16 @@ use std::sync::Arc;
 /// An event in the queue.
 #[derive(Debug)]
 enum Next {
-    /// A message arrives, unless its link was cut while it was in flight.
+    /// A datagram arrives, unless its link was cut while it was in flight.
     Arrival { from: usize, to: usize, body: MessageHandle, sent: Time, cut: bool },
+    /// The next segment of a connection arrives, unless this flight was lost.
+    Segment { end: EndId, flight: u64 },
+    /// A connection retransmits, unless this timer is stale.
+    Retransmit { end: EndId, timer: u64 },
+    /// A connection's keep-alive timer is due, unless it is stale.
+    Probe { end: EndId, timer: u64 },
+    /// A node learns that its connection to another has ended.
+    Notice { from: usize, to: usize, body: MessageHandle },
     /// A timer is due, unless this generation is stale.
     Due { slot: usize, timer: TimerHandle, generation: u64 },
     /// A node's wait ends, unless this generation is stale.
@@ -87,8 +97,9 @@ pub(crate) struct World {
     /// Later events are not handled.
     end: Time,
     links: Links,
-    /// Cached, so that locks without connections avoid a virtual call per message.
-    uses_connections: bool,
+    /// Cached, so that other locks avoid a virtual call per message.
+    imitates_sockets: bool,
+    orderings: Orderings,
     connections: Connections,
     faults: Engine,
     owners: OwnerTracker,
@@ -133,15 +144,16 @@ impl World {
             stations: serve::stations(&plan, &ids, seed),
             observer: Observer::new(system.semantics(), &plan, trace),
             end: Time::ZERO + plan.heal_at + plan.settle,
+            connections: Connections::new(plan.network.transport, system.needs_connections()),
             plan,
             seed,
             servers: system.servers(),
-            uses_connections: system.uses_connections(),
+            imitates_sockets: system.imitates_sockets(),
             system,
             nodes,
             queue: Queue::default(),
             now: Time::ZERO,
-            connections: Connections::default(),
+            orderings: Orderings::default(),
             owners: OwnerTracker::default(),
             orphans: Vec::new(),
             interrupted_write: None,
@@ -238,21 +250,22 @@ impl World {
             self.messages().for_each(|message| self.system.hash_message(message, hasher));
             self.system.hash_nodes(hasher);
         });
-        frame(self.nodes.len(), self.queue.waiting() + withheld) + content + self.observer.memory()
+        let waiting = self.queue.waiting() + withheld + self.connections.size();
+        frame(self.nodes.len(), waiting) + content + self.observer.memory()
     }
 
     /// Iterates over the messages that are in flight or queued at nodes.
     fn messages(&self) -> impl Iterator<Item = &MessageHandle> {
         let travelling = self.queue.iter().filter_map(|next| match next {
-            Next::Arrival { body, .. } => Some(body),
-            Next::Due { .. }
+            Next::Arrival { body, .. } | Next::Notice { body, .. } => Some(body),
+            Next::Segment { .. } | Next::Retransmit { .. } | Next::Probe { .. } | Next::Due { .. }
             | Next::Wake { .. }
             | Next::Fault(_)
             | Next::Recovery { .. }
             | Next::Restart { .. } => None,
         });
         let withheld = self.nodes.iter().flat_map(|node| &node.withheld_messages);
-        travelling.chain(withheld.map(|withheld| &withheld.body))
+        travelling.chain(withheld.map(|withheld| &withheld.body)).chain(self.connections.messages())
     }
 
     /// Returns the number of message and write handles that the world holds.
@@ -266,7 +279,7 @@ impl World {
 
     /// Drops an event without handling it, and frees its message if it has one.
     fn discard(&mut self, next: Next) {
-        if let Next::Arrival { body, .. } = next {
+        if let Next::Arrival { body, .. } | Next::Notice { body, .. } = next {
             self.system.discard_message(body);
         }
     }
@@ -296,6 +309,10 @@ impl World {
         match next {
             Next::Arrival { cut: true, .. } => self.discard(next),
             Next::Arrival { from, to, body, sent, .. } => self.arrive(from, to, body, sent),
+            Next::Segment { end, flight } => self.segment_arrives(end, flight),
+            Next::Retransmit { end, timer } => self.retransmit(end, timer),
+            Next::Probe { end, timer } => self.probe(end, timer),
+            Next::Notice { from, to, body } => self.arrive(from, to, body, self.now),
             Next::Due { slot, timer, generation } => self.due(slot, timer, generation),
             Next::Wake { slot, generation } => self.wake(slot, generation),
             Next::Fault(due) => self.fault_is_due(due),

@@ -196,6 +196,7 @@ impl<'a, P: Protocol> Continuation<'a, P> {
             Effect::Disarm(timer) => self.schedule.disarm(node, &timer),
             // No node restarts again, so nothing reads its disk.
             Effect::Write(_) | Effect::Sync => {}
+            Effect::Close(..) => {}
             Effect::Notify(event) => {
                 self.wanted.end(node, &event);
                 self.pending.observe(node, &event);

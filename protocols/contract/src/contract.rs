@@ -24,6 +24,7 @@
 //! announces its mode separately from the acquire, so the events and messages of a plain lock do
 //! not mention modes.
 
+mod connection;
 mod default_promises;
 mod effects;
 mod erased;
@@ -46,6 +47,7 @@ mod session_event;
 pub mod specification;
 mod wire;
 
+pub use connection::{Disconnect, DisconnectReason, KeepAlive};
 pub use default_promises::Promises;
 pub use effects::{Effect, EffectList, Effects, Span, TimerExpiry};
 pub(crate) use erased::TypedServers;

@@ -24,7 +24,7 @@ pub use process::{ClientProcess, ClientTimer};
 
 use crate::application::{AppTimer, Workload};
 use crate::contract::{
-    DiskChange, Effect, Effects, Fencing, Input, Machine, Node, OperatorAct, Protocol, Servers,
+    Disconnect, DiskChange, Effect, Effects, Fencing, Input, KeepAlive, Machine, Node, OperatorAct, Protocol, Servers,
 };
 use crate::id::{ClientId, Incarnation, NodeId, ServerId};
 use crate::storage::{Storage, StorageChange, StorageDisk, StorageMessage};
@@ -40,6 +40,8 @@ pub enum Packet<M> {
     Lock(M),
     /// A message between an application and the storage.
     Storage(StorageMessage),
+    /// A machine's notice to its own process that a connection has ended.
+    Disconnected(Disconnect),
 }
 
 /// A timer of any node.
@@ -241,6 +243,15 @@ impl<P: Protocol> System<P> {
         }
     }
 
+    /// Returns the keep-alive setting of a running node's connections.
+    pub fn keep_alive(&self, node: NodeId) -> Option<KeepAlive> {
+        match node {
+            NodeId::Server(id) => self.servers[id.index()].node()?.keep_alive(),
+            NodeId::Client(id) => self.clients[id.index()].node()?.client().keep_alive(),
+            NodeId::Storage => None,
+        }
+    }
+
     /// Returns true if a disk stall blocks this node's writes; see [`Node::uses_disk`].
     pub fn uses_disk(&self, node: NodeId) -> bool {
         let NodeId::Server(id) = node else { return true };
@@ -341,10 +352,12 @@ impl<P: Protocol> System<P> {
     ) {
         match node {
             NodeId::Server(id) => {
-                if let Some(server) = self.servers[id.index()].node_mut()
-                    && let Some(input) = for_server::<P>(input)
-                {
-                    server.step(input, &mut buffers.server);
+                if let Some(server) = self.servers[id.index()].node_mut() {
+                    if let Input::Message { body: Packet::Disconnected(end), .. } = input {
+                        server.disconnected(end, &mut buffers.server);
+                    } else if let Some(input) = for_server::<P>(input) {
+                        server.step(input, &mut buffers.server);
+                    }
                 }
                 let effects = &mut buffers.server;
                 out.take(effects, Packet::Lock, SystemTimer::Server, SystemChange::Server);

@@ -318,7 +318,7 @@ impl InteractiveClient {
                     Effect::Arm { timer, clock, when } => self.arm(timer, clock, when),
                     Effect::Disarm(timer) => drop(self.timers.remove(&timer)),
                     Effect::Write(change) => self.disk.apply(change),
-                    Effect::Sync => {}
+                    Effect::Sync | Effect::Close(..) => {}
                     Effect::ReadClock(clock) => {
                         let reading = self.clocks.read(clock, self.epoch.moment());
                         inputs.push_back(Input::Clock(clock, reading));

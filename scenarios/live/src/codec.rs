@@ -63,6 +63,7 @@ pub fn encode_packet(packet: &PacketOf<Erased>) -> Packet<EncodedValue> {
     match packet {
         Packet::Lock(body) => Packet::Lock(body.encode()),
         Packet::Storage(body) => Packet::Storage(*body),
+        Packet::Disconnected(end) => Packet::Disconnected(*end),
     }
 }
 
@@ -78,6 +79,7 @@ pub(crate) fn decode_packet(
     Ok(match packet {
         Packet::Lock(body) => Packet::Lock(protocol.message(&body)?),
         Packet::Storage(body) => Packet::Storage(body),
+        Packet::Disconnected(end) => Packet::Disconnected(end),
     })
 }
 

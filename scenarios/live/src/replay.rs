@@ -320,6 +320,7 @@ impl Replay {
                 record_hit_on_all(&node.faults.lying, sink);
             }
             Effect::ReadClock(_) | Effect::Draw(_) => node.questions += 1,
+            Effect::Close(..) => {}
             Effect::Notify(event) => self.notify(at, slot, event, sink),
         }
     }

@@ -48,6 +48,14 @@ pub(super) fn reaches(fault: &Fault, part: NodeKind) -> bool {
     targets.is_some_and(|targets| targets.0.iter().any(|target| can_be(*target, &fault.when, part)))
 }
 
+/// Returns true if a link fault can have a node of this kind at one end.
+pub(super) fn cuts_off(fault: &Fault, part: NodeKind) -> bool {
+    let groups = fault.kind.targets();
+    // A predefined partition names no nodes, and divides the servers.
+    groups.is_empty() && part == NodeKind::Servers
+        || groups.iter().flat_map(|it| &it.0).any(|target| can_be(*target, &fault.when, part))
+}
+
 /// Returns true if a fault requires servers: it is triggered by a server event, targets only
 /// servers, or has only servers on one side of a cut.
 pub(crate) fn is_for_servers(fault: &Fault) -> bool {

@@ -7,7 +7,7 @@ use crate::scenario::{ClientSettings, Scenario};
 use crate::story::span;
 use locklab_contract::contract::Fencing;
 use locklab_sim::fault::Target;
-use locklab_sim::network::{Delay, Link, Network};
+use locklab_sim::network::{Delay, Link, Network, Transport};
 use std::time::Duration;
 
 /// The longest job that is too short to make other clients wait noticeably.
@@ -66,6 +66,8 @@ pub struct Case {
     /// Whether the holder's messages to the storage take the network's longest delay, and all other
     /// messages its shortest. A handover can then overtake a write, which is otherwise rare.
     pub(super) has_slow_writes: bool,
+    /// Whether a lock whose native links carry datagrams runs on connections instead.
+    pub(super) is_on_connections: bool,
     pub(super) is_fenced: bool,
 }
 
@@ -133,6 +135,9 @@ impl Case {
         if self.has_slow_writes {
             slow_down_writes(&mut scenario.network);
         }
+        if self.is_on_connections {
+            scenario.network.transport = Transport::Connections;
+        }
         scenario.faults.splice(..0, self.steps.iter().flat_map(|step| step.faults(load.rivals)));
 
         // The heal would correct the clocks, so their faults are watched before it.
@@ -172,6 +177,7 @@ impl Case {
             }
         }
         add(&|case| case.has_slow_writes = false);
+        add(&|case| case.is_on_connections = false);
         add(&|case| case.load.continues = false);
         add(&|case| case.load.jobs = (case.load.jobs - 1).max(1));
         add(&|case| case.load.rivals = (case.load.rivals - 1).max(min_rivals));

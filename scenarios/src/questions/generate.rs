@@ -40,6 +40,7 @@ impl Space<'_> {
             watch_ms: 0,
             servers: None,
             has_slow_writes: rng.percent(15),
+            is_on_connections: self.subject.has_both_links && rng.percent(30),
             is_fenced: false,
         };
         for (slot, shapes) in self.slots.iter().enumerate() {
@@ -54,6 +55,7 @@ impl Space<'_> {
     pub(super) fn vary(&self, rng: &mut SimRng, case: &Case) -> Case {
         let mut case = case.clone();
         case.has_slow_writes ^= rng.percent(8);
+        case.is_on_connections ^= self.subject.has_both_links && rng.percent(8);
         case.load.continues ^= rng.percent(8);
         for _ in 0..rng.between(1, 3) {
             match self.slots.is_empty() || rng.percent(45) {
@@ -215,6 +217,7 @@ impl Space<'_> {
         case.watch_ms = case.watch_ms.max(load.rival_idle_ms + load.jitter_ms + WATCH_MS);
         case.servers = self.subject.servers;
         case.has_slow_writes &= self.subject.can_slow_writes;
+        case.is_on_connections &= self.subject.has_both_links;
         case.is_fenced &= self.subject.lock.semantics().fenced;
         keep_one_fault_per_clock(&mut case.steps);
 

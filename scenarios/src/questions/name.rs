@@ -1,7 +1,7 @@
 //! The name of a case, which replay commands and reports contain.
 //!
 //! ```text
-//! compare-ROW-LOAD-WATCH-SERVERS[-continues][-slowwrites][-STEP]...[-fenced]
+//! compare-ROW-LOAD-WATCH-SERVERS[-continues][-slowwrites][-connections][-STEP]...[-fenced]
 //! STEP = ACTION-NODES[-to-PEERS]-SIZE[-EVENT-NTH]-AFTER
 //! ```
 //!
@@ -23,6 +23,7 @@ const COUNT: RangeInclusive<u64> = 1..=100;
 
 const CONTINUES: &str = "continues";
 const SLOW_WRITES: &str = "slowwrites";
+const CONNECTIONS: &str = "connections";
 
 const ACTIONS: [(Action, &str); 14] = [
     (Action::Pause, "pause"),
@@ -63,6 +64,7 @@ impl Case {
         let mut words = Vec::from_iter(numbers.map(|number| number.to_string()));
         words.extend(self.load.continues.then(|| CONTINUES.to_owned()));
         words.extend(self.has_slow_writes.then(|| SLOW_WRITES.to_owned()));
+        words.extend(self.is_on_connections.then(|| CONNECTIONS.to_owned()));
         for Step { shape, moment, size } in &self.steps {
             words.push(word_of(&ACTIONS, shape.action));
             words.extend(shape.nodes.iter().map(group_word));
@@ -95,9 +97,10 @@ impl Case {
         let servers = Some(words.number(0..=*COUNT.end())? as usize).filter(|count| *count > 0);
         load.continues = words.skip(CONTINUES);
         let has_slow_writes = words.skip(SLOW_WRITES);
+        let is_on_connections = words.skip(CONNECTIONS);
         let is_fenced = unfenced.is_some();
         let steps = iter::from_fn(|| words.step()).collect();
-        let case = Self { question, load, steps, watch_ms, servers, has_slow_writes, is_fenced };
+        let case = Self { question, load, steps, watch_ms, servers, has_slow_writes, is_on_connections, is_fenced };
         (case.name() == name).then_some(case)
     }
 }

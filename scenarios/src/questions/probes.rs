@@ -127,6 +127,7 @@ impl Subject<'_> {
             watch_ms: SCALE_MS * 3,
             servers: self.servers,
             has_slow_writes: false,
+            is_on_connections: false,
             is_fenced: false,
         }
     }

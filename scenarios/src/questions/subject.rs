@@ -4,6 +4,8 @@ use super::MIN_PEERS;
 use super::case::{exchange_ms, slow_down_writes};
 use super::setup::{SCALE_MS, Setup, millis};
 use crate::any_lock::AnyLock;
+use crate::any_lock::hosted::Host;
+use locklab_sim::network::Transport;
 use crate::registry::RegisteredLock;
 use crate::scenario::{LEASE, Scenario, SettingsTable, TIMEOUT_SETTINGS, granted, pause};
 use locklab_contract::contract::{Promise, Trigger};
@@ -32,6 +34,8 @@ pub struct Subject<'a> {
     pub(super) has_leader: bool,
     /// Whether its host and the network allow a case to have slow writes.
     pub(super) can_slow_writes: bool,
+    /// Whether it is tried on connections as well as on datagrams.
+    pub(super) has_both_links: bool,
     /// The events that its servers report, and at which its host can inject a fault.
     pub(super) server_events: Vec<Trigger>,
     /// The wait after which none of its timeouts can still help a client.
@@ -85,6 +89,8 @@ impl<'a> Subject<'a> {
         let subject = Self {
             setup,
             frees_lost_lock: false,
+            has_both_links: lock.host() == Host::Simulator
+ && lock.product().is_none() && base.network.transport == Transport::Native,
             can_slow_writes: probe.network != base.network && probe.is_for(&*lock),
             promises: lock.promises(),
             lock,

@@ -10,7 +10,8 @@ use locklab_contract::time::Time;
 use locklab_protocols::profiles::Product;
 use locklab_sim::explore::{Exploration, Explored};
 use locklab_sim::survey::Survey;
-use locklab_sim::{Recording, RunOutcome, Schedule, Simulator};
+use locklab_sim::network::Transport;
+use locklab_sim::{Plan, Recording, RunOutcome, Schedule, Simulator};
 use std::fmt;
 use std::ops::Range;
 
@@ -22,6 +23,17 @@ pub(crate) struct SimulatedLock {
     pub(crate) product: Option<&'static Product>,
     /// Returns the settings of a user's lock; `None` for a built-in one.
     pub(crate) own_fields: Option<fn(&Erased) -> SettingsTable>,
+}
+
+impl SimulatedLock {
+    /// Returns the plan of a scenario. A product's native links are connections.
+    fn plan(&self, scenario: &Scenario) -> Plan {
+        let mut plan = scenario.plan();
+        if self.product.is_some() && plan.network.transport == Transport::Native {
+            plan.network.transport = Transport::Connections;
+        }
+        plan
+    }
 }
 
 impl AnyLock for SimulatedLock {
@@ -55,7 +67,7 @@ impl AnyLock for SimulatedLock {
     }
 
     fn run(&self, scenario: &Scenario, seed: u64, record: Recording<'_>) -> RunOutcome {
-        let run = |record: Recording<'_>| self.simulator.run(&scenario.plan(), seed, record);
+        let run = |record: Recording<'_>| self.simulator.run(&self.plan(scenario), seed, record);
         let mut outcome = run(record);
         if self.own_fields.is_some() {
             determinism::mark_unless_repeatable(&mut outcome, || promised(self, scenario), &run);
@@ -69,7 +81,7 @@ impl AnyLock for SimulatedLock {
         seed: u64,
         record: Recording<'_>,
     ) -> (RunOutcome, Schedule) {
-        self.simulator.record_schedule(&scenario.plan(), seed, record)
+        self.simulator.record_schedule(&self.plan(scenario), seed, record)
     }
 
     fn replay(
@@ -78,15 +90,15 @@ impl AnyLock for SimulatedLock {
         schedule: &Schedule,
         record: Recording<'_>,
     ) -> RunOutcome {
-        self.simulator.replay(&scenario.plan(), schedule, record)
+        self.simulator.replay(&self.plan(scenario), schedule, record)
     }
 
     fn survey(&self, scenario: &Scenario, seed: u64, period: Range<Time>) -> Option<Survey> {
-        Some(self.simulator.survey(&scenario.plan(), seed, period))
+        Some(self.simulator.survey(&self.plan(scenario), seed, period))
     }
 
     fn explore(&self, scenario: &Scenario, seed: u64, exploration: Exploration) -> Explored {
-        self.simulator.explore(&scenario.plan(), seed, exploration)
+        self.simulator.explore(&self.plan(scenario), seed, exploration)
     }
 
     fn unsupported_setting(&self, scenario: &Scenario) -> Option<String> {

@@ -14,7 +14,7 @@ use locklab_contract::application::{LockDistribution, LockOrder, Purpose, Worklo
 use locklab_contract::contract::{Fencing, Span};
 use locklab_contract::text::{duration, optional_duration};
 use locklab_sim::AfterPause;
-use locklab_sim::fault::Fault;
+use locklab_sim::fault::{Fault, FaultSpec};
 use locklab_sim::network::{Delay, Network};
 use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::BTreeMap;
@@ -77,6 +77,17 @@ pub(super) struct Form {
     pub(super) expect: Named<Named<String>>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) sometimes: Named<Sometimes>,
+}
+
+impl Form {
+    /// Returns true if it duplicates or reorders messages, which a connection would hide.
+    pub(super) fn is_about_datagrams(&self) -> bool {
+        let Network { duplicate_percent, links, .. } = self.network.as_ref();
+        let mut kinds = self.faults.iter().map(|fault| &fault.as_ref().kind);
+        *duplicate_percent > 0
+            || links.iter().any(|link| link.duplicate_percent > 0)
+            || kinds.any(|kind| matches!(kind, FaultSpec::Duplicate(_) | FaultSpec::Reorder(_)))
+    }
 }
 
 /// A value in `[sometimes]`: a goal for all locks, or a table of goals for one lock.

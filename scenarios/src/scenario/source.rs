@@ -3,8 +3,9 @@
 use super::check::{Strictness, check};
 use super::error::FormError;
 use super::form::Form;
-use super::{KnownLocks, Scenario, ScenarioError, region_targets};
+use super::{KnownLocks, Scenario, ScenarioError, region_targets, upgrade};
 use crate::input::read_toml;
+use locklab_sim::network::Transport;
 use serde::Deserialize;
 use std::ops::Range;
 use std::path::Path;
@@ -79,7 +80,14 @@ impl Source {
             region_targets::expand(&mut faults, &calm, locks).map_err(placed)?;
             document.get_mut().insert(key, faults);
         }
+        let network = document.get_ref().get("network");
+        let has_transport = network.is_some_and(|it| it.get_ref().get("transport").is_some());
+        let is_saved = upgrade::has_every_key(document.get_ref());
         let form = Form::deserialize(Deserializer::from(document));
-        check(form.map_err(|error| self.syntax_error(&error))?, locks, strictness).map_err(placed)
+        let mut form = form.map_err(|error| self.syntax_error(&error))?;
+        if !has_transport && (is_saved || form.is_about_datagrams()) {
+            form.network.get_mut().transport = Transport::Datagrams;
+        }
+        check(form, locks, strictness).map_err(placed)
     }
 }

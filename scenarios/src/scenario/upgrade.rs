@@ -1,6 +1,16 @@
-//! The former names of built-in scenarios, which stored baselines and reports contain.
+//! The former names of built-in scenarios, which stored baselines and reports contain, and saved
+//! scenarios that have no `transport`.
 //!
 //! The former keys `least`, `most`, `most_events` and `most_memory` are serde aliases of their fields.
+
+use toml::de::DeTable;
+
+/// Returns true if a scenario has the keys that every release writes when it saves one. If such a
+/// file has no `transport`, its run was on datagrams.
+pub(super) fn has_every_key(scenario: &DeTable<'_>) -> bool {
+    let keys = "about source clients fencing sync_time heal_at settle progress_within workload network";
+    keys.split(' ').all(|key| scenario.contains_key(key))
+}
 
 /// Each alias with the scenario's current name.
 pub(crate) const ALIASES: &[(&str, &str)] = &[

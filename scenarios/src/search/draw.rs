@@ -52,7 +52,7 @@ use locklab_contract::family::{Description, Draw as DrawnSetting, DrawnValues, S
 use locklab_contract::text::parse_duration;
 use locklab_protocols::profiles::{DEPLOYED_ON, TIMEOUTS};
 use locklab_sim::fault::{Cancel, Fault, FaultGroup, FaultKind, FaultSpec, KindInfo};
-use locklab_sim::network::{Delay, Network};
+use locklab_sim::network::{Delay, Network, Transport};
 use locklab_sim::rng::SimRng;
 use std::time::Duration;
 
@@ -93,6 +93,9 @@ const ASKS_PERCENT: u32 = 10;
 
 /// The percentage of scenarios with several locks in which a denied client tries another lock.
 const SKIPS_PERCENT: u32 = 10;
+
+/// The percentage of scenarios in which all links are connections.
+const CONNECTED_PERCENT: u32 = 30;
 
 /// A group of faults that affect few locks.
 struct RareFaults {
@@ -288,6 +291,17 @@ fn with_rare_faults(
     scenario
 }
 
+/// Chooses the kind of link, because a correct lock must survive both. Real code has its own sockets.
+fn with_transport(network: Network, entry: &RegisteredLock, number: u64) -> Network {
+    let mut rng = SimRng::new(number, &("transport", entry.name()));
+    let transport = match can_be_explored(entry) {
+        true if network.duplicate_percent > 0 => Transport::Datagrams,
+        true if rng.percent(CONNECTED_PERCENT) => Transport::Connections,
+        _ => Transport::Native,
+    };
+    Network { transport, ..network }
+}
+
 /// The scenario without faults that is run if no valid one was drawn.
 fn fallback(entry: &RegisteredLock, number: u64) -> Scenario {
     let scenario =
@@ -363,7 +377,7 @@ impl Draw {
                 Fencing::ReadsAndWrites,
             ]),
             lock: self.lock(lock, lease),
-            network: self.network(),
+            network: with_transport(self.network(), entry, number),
             sync_time: millis(self.one_of(&[0, 1, 1, 5])),
             heal_at: millis(self.rng.between(5_000, 20_000)) * stretch,
             settle: Duration::from_secs(31) * stretch,
@@ -442,8 +456,7 @@ impl Draw {
             delay,
             loss_percent: self.sometimes(15, |draw| draw.one_of(&[1, 5, 10])).unwrap_or(0),
             duplicate_percent: self.sometimes(10, |draw| draw.one_of(&[1, 10])).unwrap_or(0),
-            links: Vec::new(),
-            topology: None,
+            ..Network::default()
         }
     }
 

@@ -5,7 +5,7 @@ use super::faults;
 use crate::scenario::Scenario;
 use locklab_contract::application::{Arrivals, LockDistribution, LockOrder, Workload};
 use locklab_contract::contract::Span;
-use locklab_sim::network::{Delay, Network};
+use locklab_sim::network::{Delay, Network, Transport};
 use std::time::Duration;
 
 /// Proposes smaller scenarios.
@@ -93,8 +93,9 @@ fn fewer_sections(scenario: &Scenario) -> Vec<Scenario> {
 }
 
 fn calmer_network(scenario: &Scenario) -> Vec<Scenario> {
-    let calm = Network { delay: Delay::Constant(Duration::from_millis(5)), ..Network::default() };
-    let calmer: Vec<Network> = [calm, Network::default()]
+    let usual = Network { transport: scenario.network.transport, ..Network::default() };
+    let calm = Network { delay: Delay::Constant(Duration::from_millis(5)), ..usual.clone() };
+    let calmer: Vec<Network> = [calm, usual]
         .into_iter()
         .take_while(|calmer| *calmer != scenario.network)
         .collect();
@@ -104,6 +105,7 @@ fn calmer_network(scenario: &Scenario) -> Vec<Scenario> {
     smaller.extend([
         with(scenario, |smaller| smaller.network.topology = None),
         with(scenario, |smaller| smaller.network.links.clear()),
+        with(scenario, |smaller| smaller.network.transport = Transport::Native),
         with(scenario, |smaller| smaller.network.loss_percent = 0),
         with(scenario, |smaller| smaller.network.duplicate_percent = 0),
         with(scenario, |smaller| smaller.sync_time = Scenario::default().sync_time),

@@ -155,6 +155,7 @@ impl StoryWriter<'_> {
             }
             Fate::Lost => "is lost",
             Fate::Cut => "is dropped because the link is cut",
+            Fate::Held => "waits for its connection to retransmit",
         };
         let concerned = [from, to].into_iter().find_map(client_of);
         let section = concerned.and_then(|client| self.state.section(client));

@@ -184,6 +184,7 @@ fn topology() -> Topology {
 
 fn network() -> Network {
     Network {
+        transport: locklab_sim::network::Transport::Connections,
         delay: Delay::LogNormal { median: millis(2), sigma_percent: 40, max: millis(80) },
         loss_percent: 1,
         duplicate_percent: 2,

@@ -93,6 +93,7 @@ pub(crate) fn run(seed: u64) -> u64 {
     let plan = Plan {
         clients: 0,
         network: Network {
+            transport: locklab_sim::network::Transport::Datagrams,
             delay: Delay::Uniform(
                 Duration::from_millis(*DELAY.start()),
                 Duration::from_millis(*DELAY.end()),

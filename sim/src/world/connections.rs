@@ -1,37 +1,218 @@
-//! Keeps the messages of a [connection](locklab_contract::contract::Protocol::connection) in order.
+//! Connections: links on which messages arrive in order and once, unless the connection ends.
+//!
+//! This models only what a lock can observe. A message stays in its sender's outbox until it
+//! arrives, and the outbox is retransmitted as a whole. Acknowledgements are not events: when a
+//! message arrives, its sender stops retransmitting unless the way back is blocked. A handshake
+//! takes no time, but needs both directions.
+//!
+//! The machine of a paused process still acknowledges data. Once all faults are healed, stalled
+//! connections retransmit at once and no longer back off, so that the progress bound measures the
+//! lock and not the length of the last partition.
 
-use crate::node_set::NodeSet;
-use locklab_contract::time::Time;
-use std::collections::BTreeMap;
+mod ending;
+mod ends;
+mod timers;
 
-/// The sender's slot, the receiver's slot, and the protocol's number for the connection.
-type Connection = (usize, usize, u64);
+pub(super) use ends::{Connections, EndId};
 
-/// The time at which the last message on each connection arrives.
-#[derive(Default)]
-pub(super) struct Connections {
-    last_arrivals: BTreeMap<Connection, Time>,
-    /// The number of entries above which those of idle connections are removed.
-    limit: usize,
+use super::{Next, World};
+use crate::links::Fates;
+use crate::outcome::Fate;
+use ends::{Payload, Segment, State};
+use locklab_contract::contract::DisconnectReason;
+use locklab_contract::id::Incarnation;
+use locklab_contract::system::MessageHandle;
+use std::time::Duration;
+
+impl World {
+    /// Returns the end on which a message leaves, or `None` if it is a datagram. A node that is
+    /// down opens no connection.
+    #[inline(always)]
+    pub(super) fn end_for(&mut self, from: usize, to: usize, body: &MessageHandle) -> Option<EndId> {
+        let is_of_lock = body.is_of_lock();
+        if !self.connections.carry(is_of_lock) {
+            return None;
+        }
+        let is_numbered = is_of_lock && self.connections.are_numbered;
+        let number = if is_numbered { self.system.connection(body) } else { 0 };
+        let known = self.connections.find(from, to, number);
+        known.or_else(|| self.nodes[from].up.then(|| self.open(from, to, number)))
+    }
+
+    #[cold]
+    fn open(&mut self, from: usize, to: usize, number: u64) -> EndId {
+        let id = self.connections.add(from, to, number);
+        self.shake_hands(id);
+        id
+    }
+
+    /// Establishes a connection, if the machines can reach each other. If the peer's process is
+    /// down, its end stays closed, and so resets the connection.
+    fn shake_hands(&mut self, id: EndId) -> bool {
+        let (from, to) = self.connections.slots(id);
+        let peer = &self.nodes[to];
+        // The nodes start one after the other, at the same time.
+        let listens = peer.up || peer.incarnation == Incarnation::default();
+        let is_there = listens || peer.has_power;
+        if !is_there || self.is_blocked(from, to) || self.is_blocked(to, from) {
+            return false;
+        }
+        self.establish(id);
+        if listens {
+            if let Some(replaced) = self.connections.find(to, from, self.connections[id].number) {
+                self.notify_of_end(replaced, DisconnectReason::Reset);
+            }
+            self.connections.list(id.peer());
+            self.establish(id.peer());
+        }
+        true
+    }
+
+    fn establish(&mut self, id: EndId) {
+        let end = &mut self.connections[id];
+        (end.state, end.last_heard) = (State::Open, self.now);
+        end.keep_alive = self.system.keep_alive(self.nodes[end.slot].id);
+        self.schedule_probe(id, self.now);
+    }
+
+    /// Returns true if a fault drops everything on a link, and counts that as its effect.
+    #[inline]
+    fn is_blocked(&mut self, from: usize, to: usize) -> bool {
+        let faults = self.links.blocking(from, to);
+        faults.map(|fault| self.faults.record_hit(fault)).count() > 0
+    }
+
+    /// Adds a message to an outbox, and transmits it if nothing before it is missing. `delay` is
+    /// `None` if the network drops it.
+    #[inline]
+    pub(super) fn enqueue(&mut self, id: EndId, body: MessageHandle, delay: Option<Duration>) {
+        let fate = self.transmit(id, Payload::Message(body), delay);
+        if self.observer.is_tracing() {
+            self.trace_enqueued(id, fate);
+        }
+    }
+
+    #[cold]
+    fn trace_enqueued(&mut self, id: EndId, fate: Fate) {
+        let Some(Segment { payload: Payload::Message(body), .. }) = self.connections[id].outbox.back()
+        else {
+            return;
+        };
+        let message = format!("{:?}", self.system.message(body));
+        let (from, to) = self.connections.slots(id);
+        self.trace_sent(from, self.nodes[to].id, message, fate);
+    }
+
+    #[inline]
+    fn transmit(&mut self, id: EndId, payload: Payload, delay: Option<Duration>) -> Fate {
+        let end = &mut self.connections[id];
+        let can_leave = end.state != State::Connecting && !end.has_unsent();
+        end.outbox.push_back(Segment { payload, sent: self.now });
+        match delay.filter(|_| can_leave) {
+            Some(delay) => {
+                self.launch(id, delay);
+                Fate::Arrives(self.connections[id].last_arrival)
+            }
+            None => {
+                self.stall(id, self.now);
+                Fate::Held
+            }
+        }
+    }
+
+    /// Puts everything in flight that is not.
+    #[inline]
+    fn launch(&mut self, id: EndId, delay: Duration) {
+        let end = &mut self.connections[id];
+        let leaves = self.now.max(self.nodes[end.slot].last_sync.ends);
+        end.last_arrival = end.last_arrival.max(leaves + delay);
+        while end.has_unsent() {
+            end.in_flight += 1;
+            self.queue.push(end.last_arrival, Next::Segment { end: id, flight: end.flight });
+        }
+    }
+
+    /// Samples the delay of a packet that carries no new message; `None` if it is dropped.
+    fn packet_delay(&mut self, id: EndId) -> Option<Duration> {
+        let (from, to) = self.connections.slots(id);
+        first_delay(self.fate(from, to))
+    }
+
+    /// Handles the arrival of the first segment in an outbox, unless its flight was lost.
+    #[inline]
+    pub(super) fn segment_arrives(&mut self, id: EndId, flight: u64) {
+        if self.connections[id].flight != flight {
+            return;
+        }
+        let (from, to) = self.connections.slots(id);
+        if !self.nodes[to].has_power {
+            return self.lose_flight(id);
+        }
+        let end = &mut self.connections[id];
+        let Segment { payload, sent } = end.outbox.pop_front().expect("it is in flight");
+        end.in_flight -= 1;
+        match payload {
+            Payload::Message(body) if self.connections[id.peer()].state == State::Open => {
+                self.connections[id.peer()].last_heard = self.now;
+                if !self.acknowledge(id) {
+                    self.stall(id, sent);
+                }
+                self.connections.free_if_finished(id);
+                self.arrive(from, to, body, sent);
+            }
+            payload => self.arrives_at_the_end(id, Segment { payload, sent }),
+        }
+    }
+
+    /// Acknowledges all that has arrived from an end. Returns false if the way back is blocked.
+    #[inline]
+    fn acknowledge(&mut self, id: EndId) -> bool {
+        let (from, to) = self.connections.slots(id);
+        if self.is_blocked(to, from) {
+            return false;
+        }
+        let end = &mut self.connections[id];
+        end.last_heard = self.now;
+        if !end.has_unsent() {
+            end.stall = None;
+        }
+        true
+    }
+
+    /// Drops what an end has in flight. It is sent again, unless the end is closed.
+    #[cold]
+    fn lose_flight(&mut self, id: EndId) {
+        let oldest = self.connections[id].outbox.front().map(|segment| segment.sent);
+        self.connections.forget_flight(id, self.now);
+        match oldest {
+            _ if self.connections[id].state == State::Closed => self.abort(id),
+            Some(sent) => self.stall(id, sent),
+            None => {}
+        }
+    }
+
+    /// Drops the messages and acknowledgements that are in flight on links that have just been cut.
+    /// Returns the number of messages.
+    pub(super) fn cut_connections(&mut self, is_cut: impl Fn(usize, usize) -> bool) -> u64 {
+        let mut dropped = 0;
+        for id in self.connections.ids() {
+            let (from, to) = self.connections.slots(id);
+            let (in_flight, arrived) = (self.connections[id].in_flight, self.connections[id].last_arrival);
+            if in_flight > 0 && is_cut(from, to) {
+                dropped += in_flight as u64;
+                self.lose_flight(id);
+            } else if in_flight == 0
+                && is_cut(to, from)
+                && self.now < arrived + self.links.quality(to, from).delay.plain()
+            {
+                self.stall(id, arrived);
+            }
+        }
+        dropped
+    }
 }
 
-impl Connections {
-    /// Returns the arrival time of a message: `at`, or later if needed to keep its connection in
-    /// order.
-    #[inline(never)]
-    pub(super) fn arrival(&mut self, connection: Connection, at: Time, now: Time) -> Time {
-        if self.last_arrivals.len() > self.limit {
-            self.last_arrivals.retain(|_, last| *last > now);
-            self.limit = 2 * self.last_arrivals.len() + 8;
-        }
-        let last = self.last_arrivals.entry(connection).or_insert(at);
-        *last = at.max(*last);
-        *last
-    }
-
-    /// Forgets the messages that a cut has dropped, so that they delay no others.
-    pub(super) fn cut(&mut self, senders: &NodeSet, receivers: &NodeSet) {
-        self.last_arrivals
-            .retain(|(from, to, _), _| !(senders.contains(*from) && receivers.contains(*to)));
-    }
+/// Returns the delay of a message, if it arrives. A connection discards its duplicate.
+pub(super) fn first_delay(fates: Fates) -> Option<Duration> {
+    fates.ok().map(|(delay, _)| delay)
 }

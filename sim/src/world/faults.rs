@@ -122,6 +122,7 @@ impl World {
         for (to, body) in closed {
             self.send(slot, to, body);
         }
+        self.drop_connections(slot);
     }
 
     /// Counts each timer whose due time changed as an effect of the fault.
@@ -178,6 +179,9 @@ impl Host for World {
     }
 
     fn report(&mut self, slot: usize, event: HostEvent) {
+        if event == HostEvent::Healed {
+            self.heal_connections();
+        }
         self.observe(slot, Event::Host(event));
     }
 
@@ -194,7 +198,7 @@ impl Host for World {
                 }
             }
         }
-        closed
+        closed + self.reset_ends(of, heard_by)
     }
 
     fn put_rule(&mut self, rule: LinkRule) {

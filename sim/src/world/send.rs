@@ -1,5 +1,6 @@
 //! Sends a message and decides how the network delivers it.
 
+use super::connections::first_delay;
 use super::script::Fates;
 use super::{Next, World};
 use crate::node_set::NodeSet;
@@ -20,42 +21,48 @@ impl World {
             self.observer.measures.heartbeats += 2;
         }
         let Some(slot) = self.slot(to) else { return self.system.discard_message(body) };
-        let fate = match self.fate(from, slot) {
-            Ok(_) if self.loses_renewal(from, slot, &body) => Err(Fate::Lost),
-            fate => fate,
+        let fate = self.fate(from, slot);
+        if fate.is_ok() && self.loses_renewal(from, slot, &body) {
+            return self.drop_datagram(from, to, body, Fate::Lost);
+        }
+        if let Some(end) = self.end_for(from, slot, &body) {
+            return self.enqueue(end, body, first_delay(fate));
+        }
+        let (delay, copy) = match fate {
+            Ok(delays) => delays,
+            Err(fate) => return self.drop_datagram(from, to, body, fate),
         };
-        match fate {
-            Ok((delay, copy)) => {
-                let leaves = self.now.max(self.nodes[from].last_sync.ends);
-                let (mut at, mut earliest_copy) = (leaves + delay, leaves);
-                if self.uses_connections
-                    && let Some(connection) = self.system.connection(&body)
-                {
-                    at = self.connections.arrival((from, slot, connection), at, self.now);
-                    earliest_copy = at;
-                }
-                if self.observer.is_tracing() {
-                    self.trace_sent(from, to, &body, Fate::Arrives(at));
-                }
-                if let Some(delay) = copy {
-                    let copy = self.system.duplicate(&body);
-                    self.dispatch(from, slot, copy, earliest_copy.max(leaves + delay));
-                }
-                self.dispatch(from, slot, body, at);
-            }
-            Err(fate) => {
-                if self.observer.is_tracing() {
-                    self.trace_sent(from, to, &body, fate);
-                }
-                self.system.discard_message(body);
-            }
+        let leaves = self.now.max(self.nodes[from].last_sync.ends);
+        let (mut at, mut earliest_copy) = (leaves + delay, leaves);
+        if self.imitates_sockets
+            && let Some(ordering) = self.system.ordering(&body)
+        {
+            at = self.orderings.arrival((from, slot, ordering), at, self.now);
+            earliest_copy = at;
+        }
+        self.trace_datagram(from, to, &body, Fate::Arrives(at));
+        if let Some(delay) = copy {
+            let copy = self.system.duplicate(&body);
+            self.dispatch(from, slot, copy, earliest_copy.max(leaves + delay));
+        }
+        self.dispatch(from, slot, body, at);
+    }
+
+    fn drop_datagram(&mut self, from: usize, to: NodeId, body: MessageHandle, fate: Fate) {
+        self.trace_datagram(from, to, &body, fate);
+        self.system.discard_message(body);
+    }
+
+    #[inline(always)]
+    fn trace_datagram(&mut self, from: usize, to: NodeId, body: &MessageHandle, fate: Fate) {
+        if self.observer.is_tracing() {
+            self.trace_sent(from, to, format!("{:?}", self.system.message(body)), fate);
         }
     }
 
     #[cold]
-    fn trace_sent(&mut self, from: usize, to: NodeId, body: &MessageHandle, fate: Fate) {
+    pub(super) fn trace_sent(&mut self, from: usize, to: NodeId, message: String, fate: Fate) {
         let from = self.nodes[from].id;
-        let message = format!("{:?}", self.system.message(body));
         self.trace(|| TraceEvent::Sent { from, to, message, fate });
     }
 
@@ -69,7 +76,7 @@ impl World {
     #[cold]
     pub(super) fn refuse(&mut self, from: usize, to: usize, body: MessageHandle) {
         let sender = self.nodes[from].id;
-        if self.uses_connections
+        if self.imitates_sockets
             && self.nodes[to].has_power
             && self.is_server(to)
             && matches!(sender, NodeId::Client(_))
@@ -100,8 +107,8 @@ impl World {
 
     /// Drops the messages that are in flight on links that have just been cut.
     pub(super) fn cut_in_flight(&mut self, fault: usize, senders: &NodeSet, receivers: &NodeSet) {
-        self.connections.cut(senders, receivers);
-        let mut hits = 0;
+        self.orderings.cut(senders, receivers);
+        let mut hits = self.cut_connections(|from, to| senders.contains(from) && receivers.contains(to));
         for next in self.queue.waiting_mut() {
             if let Next::Arrival { from, to, cut, .. } = next
                 && !*cut

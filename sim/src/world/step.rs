@@ -293,6 +293,7 @@ impl World {
                 self.nodes[slot].questions.push_back(Question::Draw(choices));
             }
             PendingEffect::Notify => self.notify(slot),
+            PendingEffect::Close(peer, number) => self.close_connection(slot, peer, number),
         }
     }
 

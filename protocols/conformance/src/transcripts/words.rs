@@ -70,6 +70,7 @@ pub(crate) fn print<M: Display, T: Debug, C>(
             (format!("{node}: {lock} ends with session {session}"), Todo::Nothing)
         }
         Effect::Notify(event) => (format!("{node}: {event:?}"), Todo::Nothing),
+        Effect::Close(..) => return Todo::Nothing,
         Effect::Disarm(timer) => return Todo::Disarm(timer),
         Effect::ReadClock(clock) => return Todo::Read(clock),
         Effect::Draw(choices) => (format!("{node} draws below {choices}"), Todo::Nothing),

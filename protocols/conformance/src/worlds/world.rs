@@ -329,6 +329,7 @@ impl<P: Protocol> World<P> {
                 return Some(Input::Drawn(drawn));
             }
             Effect::Notify(event) => self.notify(node, event),
+            Effect::Close(..) => {}
         }
         None
     }
@@ -341,7 +342,8 @@ impl<P: Protocol> World<P> {
 
     fn send(&mut self, from: NodeId, to: NodeId, body: PacketOf<P>) {
         self.add_to_hash(&(from, to, format!("{body:?}")));
-        let fate = if self.now < HEAL { self.rng(50) } else { 50 };
+        let is_unreliable = self.now < HEAL && !self.setting.protocol.needs_connections();
+        let fate = if is_unreliable { self.rng(50) } else { 50 };
         let copies = match fate {
             0 => 0,
             1 => 2,

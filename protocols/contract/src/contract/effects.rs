@@ -69,6 +69,8 @@ pub enum Effect<M, T, C> {
     /// Reports an event to the observer. A [`LockEvent`](super::LockEvent) is also delivered to the
     /// application.
     Notify(Event),
+    /// Closes the connection with this number to this peer, if there is one.
+    Close(NodeId, u64),
 }
 
 /// The ordered effects of one step.
@@ -90,6 +92,12 @@ impl<M, T, C> EffectList<M, T, C> {
     /// Sends a message.
     pub fn send(&mut self, to: impl Into<NodeId>, body: M) {
         self.effects.push(Effect::Send { to: to.into(), body });
+    }
+
+    /// Closes the connection to a peer that has this [number](super::Protocol::connection), which
+    /// is usually 0. What was sent is still delivered. Has no effect on datagrams.
+    pub fn close(&mut self, peer: impl Into<NodeId>, connection: u64) {
+        self.effects.push(Effect::Close(peer.into(), connection));
     }
 
     /// Starts a timer that fires after a fixed duration, or after a random duration within a range.
@@ -170,6 +178,7 @@ impl<M, T, C> Effect<M, T, C> {
             Self::ReadClock(clock) => Effect::ReadClock(clock),
             Self::Draw(choices) => Effect::Draw(choices),
             Self::Notify(event) => Effect::Notify(event),
+            Self::Close(peer, connection) => Effect::Close(peer, connection),
         }
     }
 }

@@ -85,8 +85,10 @@ trait AnyProtocol: Any + Debug + Send + Sync {
     fn sessions(&self, servers: Servers<'_, Erased>) -> Vec<(ClientId, u64)>;
     fn is_renewal(&self, message: &Value) -> bool;
     fn is_heartbeat(&self, message: &Value) -> bool;
-    fn uses_connections(&self) -> bool;
-    fn connection(&self, message: &Value) -> Option<u64>;
+    fn needs_connections(&self) -> bool;
+    fn connection(&self, message: &Value) -> u64;
+    fn imitates_sockets(&self) -> bool;
+    fn ordering(&self, message: &Value) -> Option<u64>;
     fn refusal(&self, request: &Value) -> Option<Value>;
     fn configured_lease(&self) -> Option<Duration>;
     fn storage_fencing(&self, requested: Fencing) -> Fencing;
@@ -226,12 +228,20 @@ impl<P: Portable> AnyProtocol for P {
         Protocol::is_heartbeat(self, &message.typed())
     }
 
-    fn uses_connections(&self) -> bool {
-        Protocol::uses_connections(self)
+    fn needs_connections(&self) -> bool {
+        Protocol::needs_connections(self)
     }
 
-    fn connection(&self, message: &Value) -> Option<u64> {
+    fn connection(&self, message: &Value) -> u64 {
         Protocol::connection(self, &message.typed())
+    }
+
+    fn imitates_sockets(&self) -> bool {
+        Protocol::imitates_sockets(self)
+    }
+
+    fn ordering(&self, message: &Value) -> Option<u64> {
+        Protocol::ordering(self, &message.typed())
     }
 
     fn refusal(&self, request: &Value) -> Option<Value> {
@@ -501,12 +511,20 @@ impl Protocol for Erased {
         self.usual.is_heartbeat(message)
     }
 
-    fn uses_connections(&self) -> bool {
-        self.usual.uses_connections()
+    fn needs_connections(&self) -> bool {
+        self.usual.needs_connections()
     }
 
-    fn connection(&self, message: &Value) -> Option<u64> {
+    fn connection(&self, message: &Value) -> u64 {
         self.usual.connection(message)
+    }
+
+    fn imitates_sockets(&self) -> bool {
+        self.usual.imitates_sockets()
+    }
+
+    fn ordering(&self, message: &Value) -> Option<u64> {
+        self.usual.ordering(message)
     }
 
     fn refusal(&self, request: &Value) -> Option<Value> {

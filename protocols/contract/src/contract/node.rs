@@ -1,6 +1,6 @@
 //! Nodes: state machines with a single transition function.
 
-use super::{Effects, Mode};
+use super::{Disconnect, Effects, KeepAlive, Mode};
 use crate::id::{Incarnation, LockId, NodeId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -29,6 +29,18 @@ pub trait Node: Clone + Eq + Hash + Debug + Send + Sync + 'static {
     /// it](super::Semantics::confirms).
     fn ask_owner(&mut self, lock: LockId, fx: &mut Effects<Self>) {
         let _ = (lock, fx);
+    }
+
+    /// Handles the end of a simulated connection, on which messages may have been lost. A node
+    /// may ignore this, because its next send opens a new connection.
+    fn disconnected(&mut self, end: Disconnect, fx: &mut Effects<Self>) {
+        let _ = (end, fx);
+    }
+
+    /// Returns the keep-alive setting of this node's simulated connections. Without one, it never
+    /// notices that the peer of an idle connection has vanished.
+    fn keep_alive(&self) -> Option<KeepAlive> {
+        None
     }
 
     /// Returns the messages that represent the operating system closing this process's connections

@@ -198,19 +198,28 @@ pub trait Protocol: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static {
         false
     }
 
-    /// Returns true if the simulator should call [`connection`](Self::connection) and
-    /// [`refusal`](Self::refusal). It asks once per run.
-    fn uses_connections(&self) -> bool {
+    /// Returns true if the nodes send each message only once, and so work only on connections. The
+    /// simulator then uses connections in every scenario, and no other host drops or duplicates
+    /// their messages between running nodes.
+    fn needs_connections(&self) -> bool {
         false
     }
 
-    /// Returns a number for the connection that carries this message, or `None` if it travels
-    /// independently. In the simulator, messages from one node to another with the same number
-    /// arrive in the order in which they were sent, unless they are dropped.
-    ///
-    /// Return a constant for a client with a single TCP connection. Return a hash of the message if
-    /// resending it stands for a TCP retransmission, which cannot overtake the original.
-    fn connection(&self, _: &Self::Message) -> Option<u64> {
+    /// Returns the number of the connection that carries this message, for a lock that
+    /// [needs connections](Self::needs_connections). By default, two nodes have only one.
+    fn connection(&self, _: &Self::Message) -> u64 {
+        0
+    }
+
+    /// Returns true if the simulator should call [`ordering`](Self::ordering) and
+    /// [`refusal`](Self::refusal). It asks once per run.
+    fn imitates_sockets(&self) -> bool {
+        false
+    }
+
+    /// Returns a number for datagrams that cannot overtake each other, or `None` if this one travels
+    /// independently. A client that resends a request in place of TCP returns its hash.
+    fn ordering(&self, _: &Self::Message) -> Option<u64> {
         None
     }
 

@@ -116,12 +116,13 @@ impl<P: Protocol> ModelConfig<P> {
         let fencing = if fenced { Fencing::ReadsAndWrites } else { Fencing::None };
         let mut config = Self::new(protocol, clients, 2, fencing);
         let any = u8::MAX;
+        let of_datagrams = if config.setting.protocol.needs_connections() { 0 } else { any };
         config.bounds = Bounds {
             retries: any,
             failures: any,
             server_timers: any,
-            duplicates: any,
-            drops: any,
+            duplicates: of_datagrams,
+            drops: of_datagrams,
             crashes: any,
             power_failures: any,
             prompt: true,

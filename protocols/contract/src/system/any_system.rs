@@ -14,7 +14,7 @@ use super::{
 use crate::account::Account;
 use crate::application::Workload;
 use crate::contract::{
-    AgreementResult, Effect, EffectList, Facts, Fencing, Input, Mode, OperatorAct, Promise,
+    AgreementResult, Disconnect, Effect, EffectList, Facts, Fencing, Input, KeepAlive, Mode, OperatorAct, Promise,
     Protocol, Role, Semantics, ServerView,
 };
 use crate::id::{ClientId, Incarnation, LockId, NodeId, Owner, ServerId};
@@ -88,13 +88,25 @@ pub trait AnySystem: ServerView {
         false
     }
 
-    /// See [`Protocol::uses_connections`].
-    fn uses_connections(&self) -> bool {
+    /// See [`Protocol::needs_connections`].
+    fn needs_connections(&self) -> bool;
+
+    /// See [`Protocol::connection`].
+    fn connection(&self, message: &MessageHandle) -> u64;
+
+    /// See [`System::keep_alive`].
+    fn keep_alive(&self, node: NodeId) -> Option<KeepAlive>;
+
+    /// Returns the notice that a connection has ended, as a message.
+    fn disconnect(&mut self, end: Disconnect) -> MessageHandle;
+
+    /// See [`Protocol::imitates_sockets`].
+    fn imitates_sockets(&self) -> bool {
         false
     }
 
-    /// See [`Protocol::connection`].
-    fn connection(&self, _: &MessageHandle) -> Option<u64> {
+    /// See [`Protocol::ordering`].
+    fn ordering(&self, _: &MessageHandle) -> Option<u64> {
         None
     }
 
@@ -229,6 +241,7 @@ impl<P: Protocol> EffectSink<P> for HandleSink<'_, P> {
                     PendingEffect::Write(ChangeHandle(self.changes.insert(change(own))))
                 }
                 Effect::Sync => PendingEffect::Sync,
+                Effect::Close(peer, connection) => PendingEffect::Close(peer, connection),
                 Effect::ReadClock(clock) => PendingEffect::ReadClock(clock),
                 Effect::Draw(choices) => PendingEffect::Draw(choices),
                 Effect::Notify(event) => {
@@ -328,25 +341,42 @@ impl<P: Protocol> AnySystem for TypedSystem<P> {
     fn is_renewal(&self, message: &MessageHandle) -> bool {
         match self.messages.get(message.index) {
             Packet::Lock(message) => self.config.protocol.is_renewal(message),
-            Packet::Storage(_) => false,
+            Packet::Storage(_) | Packet::Disconnected(_) => false,
         }
     }
 
     fn is_heartbeat(&self, message: &MessageHandle) -> bool {
         match self.messages.get(message.index) {
             Packet::Lock(message) => self.config.protocol.is_heartbeat(message),
-            Packet::Storage(_) => false,
+            Packet::Storage(_) | Packet::Disconnected(_) => false,
         }
     }
 
-    fn uses_connections(&self) -> bool {
-        self.config.protocol.uses_connections()
+    fn needs_connections(&self) -> bool {
+        self.config.protocol.needs_connections()
     }
 
-    fn connection(&self, message: &MessageHandle) -> Option<u64> {
+    fn connection(&self, message: &MessageHandle) -> u64 {
+        let Packet::Lock(message) = self.messages.get(message.index) else { return 0 };
+        self.config.protocol.connection(message)
+    }
+
+    fn keep_alive(&self, node: NodeId) -> Option<KeepAlive> {
+        self.system.keep_alive(node)
+    }
+
+    fn disconnect(&mut self, end: Disconnect) -> MessageHandle {
+        keep(&mut self.messages, Packet::Disconnected(end))
+    }
+
+    fn imitates_sockets(&self) -> bool {
+        self.config.protocol.imitates_sockets()
+    }
+
+    fn ordering(&self, message: &MessageHandle) -> Option<u64> {
         match self.messages.get(message.index) {
-            Packet::Lock(message) => self.config.protocol.connection(message),
-            Packet::Storage(_) => None,
+            Packet::Lock(message) => self.config.protocol.ordering(message),
+            Packet::Storage(_) | Packet::Disconnected(_) => None,
         }
     }
 

@@ -43,6 +43,8 @@ pub enum PendingEffect {
     Draw(u32),
     /// Reports the first of the [events](PendingEffects::events).
     Notify,
+    /// Closes the connection with this number to this node.
+    Close(NodeId, u64),
 }
 
 /// The effects of a node's last step that have not been applied yet.

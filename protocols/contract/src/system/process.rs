@@ -94,6 +94,9 @@ impl<P: Protocol> ClientProcess<P> {
             Input::Message { from, body: Packet::Storage(body) } => {
                 self.application(Input::Message { from, body }, scratch, fx);
             }
+            Input::Message { body: Packet::Disconnected(end), .. } => {
+                self.client.disconnected(end, &mut scratch.client);
+            }
             Input::Fired(ClientTimer::Client(timer)) => {
                 self.client.step(Input::Fired(timer), &mut scratch.client);
             }

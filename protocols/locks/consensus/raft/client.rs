@@ -4,7 +4,8 @@
 //! request keeps its sequence number, so it takes effect once. The reference client measures its
 //! session on its own clock, from when it *sent* the latest acknowledged renewal. The servers start
 //! counting later, so the client is the first to notice expiry. It then abandons the session with
-//! all its locks and requests, notifies its application once, and opens a new session.
+//! all its locks and requests, notifies its application once, and opens a new session. If it held a
+//! lock, it lets the old session run out.
 //!
 //! The reference client is `requests`, `retry` and `session`, and `confirm` for ownership checks.
 //! `products` imitates real client libraries. With the default settings its state affects nothing,

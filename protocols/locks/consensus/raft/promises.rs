@@ -273,8 +273,7 @@ impl RaftSettings {
                 Assumption::NoLoss,
                 Assumption::NoPartition,
             ];
-            let mut unfenced = Promise::of(Guarantee::NoLostUpdate, unfenced);
-            unfenced.assumes.extend(self.servers_answer());
+            let unfenced = Promise::of(Guarantee::NoLostUpdate, unfenced);
             [Promise::of(Guarantee::MutualExclusion, [durable, rate, pause]), unfenced]
         };
         self.margin().trade().flat_map(both).collect()

@@ -119,8 +119,16 @@ pub(crate) struct AnswerRecord {
 pub struct OutgoingSnapshot {
     /// The snapshot. It stays the same until the server has it, even if newer ones are taken.
     pub snapshot: Arc<Snapshot>,
+    /// Its rows, which are listed once because the table cannot seek to an offset.
+    pub rows: Arc<[LockRow]>,
     /// The number of its rows that the server has.
     pub offset: usize,
+}
+
+impl OutgoingSnapshot {
+    pub(super) fn of(snapshot: &Arc<Snapshot>) -> Self {
+        Self { snapshot: snapshot.clone(), rows: snapshot.table.rows().into(), offset: 0 }
+    }
 }
 
 /// A snapshot that has arrived in part.

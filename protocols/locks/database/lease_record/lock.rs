@@ -528,12 +528,12 @@ impl Protocol for RecordLock {
             && (matches!(write.condition, WriteCondition::HeldBy(_)) || write.transitions > 0)
     }
 
-    fn uses_connections(&self) -> bool {
+    fn imitates_sockets(&self) -> bool {
         true
     }
 
     /// client-go sends everything over one HTTP/2 connection. The AWS SDKs have one for each call.
-    fn connection(&self, message: &RecordMessage) -> Option<u64> {
+    fn ordering(&self, message: &RecordMessage) -> Option<u64> {
         use RecordMessage::{Read, Record, Verified, Verify, Write};
         let (Read(lock) | Write(lock, _) | Record(lock, ..) | Verify(lock, _) | Verified(lock, ..)) =
             message

@@ -70,9 +70,9 @@ impl Retransmissions {
 }
 
 impl RedisSettings {
-    /// Implements [`Protocol::connection`]. Each command has its own connection, because a driver
+    /// Implements [`Protocol::ordering`]. Each command has its own connection, because a driver
     /// replaces one that has timed out. An error follows the reply to the acquire that it interrupts.
-    pub(crate) fn connection(&self, message: &RedisMessage) -> Option<u64> {
+    pub(crate) fn ordering(&self, message: &RedisMessage) -> Option<u64> {
         use RedisAnswer::{Deleted, Prolonged};
         self.reply_timeout?;
         Some(match message {

@@ -203,11 +203,11 @@ impl Protocol for ReadWrite {
         matches!(message, ReadWriteMessage::Request(request, _) if request.is_renewal())
     }
 
-    fn uses_connections(&self) -> bool {
+    fn imitates_sockets(&self) -> bool {
         self.settings.reply_timeout.is_some()
     }
 
-    fn connection(&self, message: &ReadWriteMessage) -> Option<u64> {
+    fn ordering(&self, message: &ReadWriteMessage) -> Option<u64> {
         self.settings.connection(&match *message {
             ReadWriteMessage::Request(request, _) => request.into(),
             ReadWriteMessage::Reply(reply) => reply.into(),

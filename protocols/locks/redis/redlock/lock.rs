@@ -381,12 +381,12 @@ impl Protocol for Redlock {
         matches!(message, RedisMessage::Request(request) if request.is_renewal())
     }
 
-    fn uses_connections(&self) -> bool {
+    fn imitates_sockets(&self) -> bool {
         self.settings.reply_timeout.is_some()
     }
 
-    fn connection(&self, message: &RedisMessage) -> Option<u64> {
-        let connection = self.settings.connection(message)?;
+    fn ordering(&self, message: &RedisMessage) -> Option<u64> {
+        let connection = self.settings.ordering(message)?;
         if !self.single_connection {
             return Some(connection);
         }

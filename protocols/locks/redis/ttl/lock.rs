@@ -242,12 +242,12 @@ impl Protocol for Ttl {
         matches!(message, RedisMessage::Request(request) if request.is_renewal())
     }
 
-    fn uses_connections(&self) -> bool {
+    fn imitates_sockets(&self) -> bool {
         self.settings.reply_timeout.is_some()
     }
 
-    fn connection(&self, message: &RedisMessage) -> Option<u64> {
-        self.settings.connection(message)
+    fn ordering(&self, message: &RedisMessage) -> Option<u64> {
+        self.settings.ordering(message)
     }
 
     fn refusal(&self, request: &RedisMessage) -> Option<RedisMessage> {

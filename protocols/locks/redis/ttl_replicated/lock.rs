@@ -368,13 +368,13 @@ impl Protocol for TtlReplicated {
         )
     }
 
-    fn uses_connections(&self) -> bool {
+    fn imitates_sockets(&self) -> bool {
         self.settings.reply_timeout.is_some()
     }
 
-    fn connection(&self, message: &ReplicatedMessage) -> Option<u64> {
+    fn ordering(&self, message: &ReplicatedMessage) -> Option<u64> {
         let ReplicatedMessage::Client(message) = message else { return None };
-        self.settings.connection(message)
+        self.settings.ordering(message)
     }
 
     fn in_role(&self, role: Role, servers: Servers<'_, Self>) -> Vec<ServerId> {

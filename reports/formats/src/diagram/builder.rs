@@ -77,7 +77,7 @@ impl DiagramBuilder {
             TraceEvent::Sent { from, to, message, fate } => {
                 let position = self.messages.len();
                 let fate = match fate {
-                    Fate::Arrives(_) => ArrowFate::Undelivered,
+                    Fate::Arrives(_) | Fate::Held => ArrowFate::Undelivered,
                     Fate::Lost => ArrowFate::Lost,
                     Fate::Cut => ArrowFate::Cut,
                 };

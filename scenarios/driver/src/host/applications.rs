@@ -150,8 +150,8 @@ impl Host<'_> {
                 one.inputs.push_front(Next::Input(Input::Clock(clock, Reading(now.0))));
                 Ok(())
             }
-            // An application has no disk.
-            Effect::Sync => Ok(()),
+            // An application has no disk, and closes no connection.
+            Effect::Sync | Effect::Close(..) => Ok(()),
         }
     }
 

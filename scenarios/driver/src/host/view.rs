@@ -91,7 +91,7 @@ impl View {
                 Effect::Sync => self.machine.sync(),
                 Effect::Notify(event) => events.push(event),
                 Effect::Send { body, .. } => answer = Some(body),
-                Effect::Arm { .. } | Effect::Disarm(_) | Effect::ReadClock(_) | Effect::Draw(_) => {
+                Effect::Arm { .. } | Effect::Disarm(_) | Effect::ReadClock(_) | Effect::Draw(_) | Effect::Close(..) => {
                 }
             }
         }

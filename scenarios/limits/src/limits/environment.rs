@@ -55,9 +55,9 @@ impl Conditions {
         if let Some(lease) = self.lease {
             scenario.lock.set_lease(lease);
         }
-        let Network { delay, topology, links, .. } = scenario.network;
+        let Network { transport, delay, topology, links, .. } = scenario.network;
         let links = links.into_iter().map(|it| link(it.from, it.to, it.delay)).collect();
-        scenario.network = Network { delay, topology, links, ..Network::default() };
+        scenario.network = Network { transport, delay, topology, links, ..Network::default() };
         scenario
     }
 }

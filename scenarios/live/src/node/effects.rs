@@ -43,6 +43,7 @@ impl LiveNode {
                 self.system.write(self.id, change);
             }
             Effect::Sync => self.sync()?,
+            Effect::Close(..) => {}
             Effect::ReadClock(clock) => self.questions.push_back(Question::Clock(clock)),
             Effect::Draw(choices) => self.questions.push_back(Question::Draw(choices)),
             Effect::Notify(event) => {

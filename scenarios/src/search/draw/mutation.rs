@@ -6,6 +6,7 @@ use crate::promise;
 use crate::registry::RegisteredLock;
 use crate::scenario::{KnownLocks, Scenario};
 use locklab_contract::contract::Promise;
+use locklab_sim::network::Network;
 use locklab_sim::rng::SimRng;
 
 /// Derives the scenario with this number from `parent`, by up to three small changes. A change
@@ -70,7 +71,7 @@ impl Draw {
                 let position = self.position(other.faults.len());
                 changed.faults.push(other.faults[position].clone());
             }
-            5 => changed.network = self.network(),
+            5 => changed.network = Network { transport: changed.network.transport, ..self.network() },
             6 => changed.workload = self.workload(lease),
             7 => {
                 let lock = self.lock(entry.description(), lease);

@@ -19,8 +19,8 @@ pub struct Cut {
     /// Cut only messages from `from` to `to`; the other direction still works.
     #[serde(default)]
     pub one_way: bool,
-    /// Reset open connections when the cut starts, and notify these ends. For a lock without
-    /// connections, this is a plain cut.
+    /// Reset open connections when the cut starts, and notify these ends. For datagrams,
+    /// this is a plain cut.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reset: Option<ResetEnds>,
     /// How long the fault lasts.

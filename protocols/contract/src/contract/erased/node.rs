@@ -2,7 +2,7 @@
 
 use super::disk::{ErasedChange, ErasedDisk};
 use super::value::Value;
-use crate::contract::Command;
+use crate::contract::{Command, Disconnect, KeepAlive};
 use crate::contract::effects::{EffectList, Effects};
 use crate::contract::node::{Disk, Input, InputOf, Node, OperatorAct};
 use crate::contract::portable::Serializable;
@@ -63,6 +63,8 @@ trait AnyNode: Any + Debug + Send + Sync {
         check: Option<StepCheck<'_>>,
     ) -> Option<&'static str>;
     fn ask_owner(&mut self, lock: LockId, fx: &mut ErasedEffects);
+    fn disconnected(&mut self, end: Disconnect, fx: &mut ErasedEffects);
+    fn keep_alive(&self) -> Option<KeepAlive>;
     fn closed_connections(&self) -> Vec<(NodeId, Value)>;
     fn uses_disk(&self) -> bool;
     fn operated(&self, act: OperatorAct) -> Vec<(NodeId, Value)>;
@@ -118,6 +120,16 @@ where
         let mut typed = Effects::<N>::default();
         Node::ask_owner(self, lock, &mut typed);
         erase::<N>(typed, fx);
+    }
+
+    fn disconnected(&mut self, end: Disconnect, fx: &mut ErasedEffects) {
+        let mut typed = Effects::<N>::default();
+        Node::disconnected(self, end, &mut typed);
+        erase::<N>(typed, fx);
+    }
+
+    fn keep_alive(&self) -> Option<KeepAlive> {
+        Node::keep_alive(self)
     }
 
     fn closed_connections(&self) -> Vec<(NodeId, Value)> {
@@ -204,6 +216,14 @@ impl Node for ErasedNode {
 
     fn ask_owner(&mut self, lock: LockId, fx: &mut Effects<Self>) {
         unshare(&mut self.node).ask_owner(lock, fx);
+    }
+
+    fn disconnected(&mut self, end: Disconnect, fx: &mut Effects<Self>) {
+        unshare(&mut self.node).disconnected(end, fx);
+    }
+
+    fn keep_alive(&self) -> Option<KeepAlive> {
+        self.node.keep_alive()
     }
 
     fn closed_connections(&self) -> Vec<(NodeId, Value)> {

@@ -35,17 +35,17 @@ impl LockTable {
         self.len() == 0
     }
 
-    /// Returns at most `limit` rows, starting at the offset `from`.
-    pub(in crate::raft) fn rows(&self, from: usize, limit: usize) -> Vec<LockRow> {
+    /// Returns all rows.
+    pub(in crate::raft) fn rows(&self) -> Vec<LockRow> {
         let Self { sessions, locks, readers, counters, checkpoints, leases } = self;
-        let mut part = Part { skip: from, limit, rows: Vec::new() };
-        part.extend(sessions.iter(), |(id, session)| LockRow::Session(*id, session.clone()));
-        part.extend(locks.iter(), |(id, lock)| LockRow::Lock(*id, lock.clone()));
-        part.extend(readers.iter(), |(lock, hold)| LockRow::Reader(lock, *hold));
-        part.extend(counters.iter(), |(lock, last)| LockRow::Counter(*lock, *last));
-        part.extend(checkpoints.values().copied(), LockRow::Checkpoint);
-        part.extend(leases.iter(), |(id, ttl)| LockRow::Lease(*id, *ttl));
-        part.rows
+        let mut rows = Vec::with_capacity(self.len());
+        rows.extend(sessions.iter().map(|(id, session)| LockRow::Session(*id, session.clone())));
+        rows.extend(locks.iter().map(|(id, lock)| LockRow::Lock(*id, lock.clone())));
+        rows.extend(readers.iter().map(|(lock, hold)| LockRow::Reader(lock, *hold)));
+        rows.extend(counters.iter().map(|(lock, last)| LockRow::Counter(*lock, *last)));
+        rows.extend(checkpoints.values().copied().map(LockRow::Checkpoint));
+        rows.extend(leases.iter().map(|(id, ttl)| LockRow::Lease(*id, *ttl)));
+        rows
     }
 
     /// Builds the table that has these rows.
@@ -69,35 +69,6 @@ impl LockTable {
     }
 }
 
-/// Consecutive rows, collected from one map of the table after another.
-struct Part {
-    /// The number of rows that remain to be skipped.
-    skip: usize,
-    limit: usize,
-    rows: Vec<LockRow>,
-}
-
-impl Part {
-    /// Appends the entries of the next map that belong to this part. A `BTreeMap` cannot seek to an
-    /// offset, so the walk starts at the nearer end.
-    fn extend<I>(&mut self, entries: I, to_row: impl FnMut(I::Item) -> LockRow)
-    where
-        I: DoubleEndedIterator + ExactSizeIterator,
-    {
-        let start = self.rows.len();
-        let before = self.skip.min(entries.len());
-        let count = (self.limit - start).min(entries.len() - before);
-        let after = entries.len() - before - count;
-        self.skip -= before;
-        if before <= after {
-            self.rows.extend(entries.skip(before).take(count).map(to_row));
-        } else {
-            self.rows.extend(entries.rev().skip(after).take(count).map(to_row));
-            self.rows[start..].reverse();
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -105,7 +76,7 @@ mod tests {
     use locklab_contract::id::{ClientId, Owner};
 
     #[test]
-    fn rows_split_at_any_offset_rebuild_the_table() {
+    fn its_rows_rebuild_the_table() {
         let mut table = LockTable::default();
         assert!(table.is_empty());
         for number in 1..=3 {
@@ -122,15 +93,9 @@ mod tests {
         table.counters.insert(LockId(1), Token(7));
         table.keep_checkpoint(LeaseCheckpoint { session: SessionId(1), version: 0, count: 1 });
         table.leases.insert(SessionId(2), Duration::from_secs(6));
-        let all = table.rows(0, usize::MAX);
+        let all = table.rows();
         assert_eq!(all.len(), table.len());
         assert!(!table.is_empty());
-        for cut in 0..=all.len() {
-            let parts = [table.rows(0, cut), table.rows(cut, usize::MAX)].concat();
-            assert_eq!(parts, all, "cut at {cut}");
-            assert_eq!(table.rows(cut, 2), all[cut..].iter().take(2).cloned().collect::<Vec<_>>());
-        }
         assert_eq!(LockTable::of_rows(all), table);
-        assert_eq!(table.rows(13, 1), []);
     }
 }

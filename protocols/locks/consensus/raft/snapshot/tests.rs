@@ -37,7 +37,7 @@ fn sends() -> RaftServer {
     leader.persistent.log.begin_after(snapshot.last);
     leader.persistent.snapshot = Some(snapshot.clone());
     let follower = leader.leader().expect("it leads").followers.get_mut(&ServerId(2));
-    follower.expect("it follows").sending = Some(OutgoingSnapshot { snapshot, offset: 2 });
+    follower.expect("it follows").sending = Some(OutgoingSnapshot { offset: 2, ..OutgoingSnapshot::of(&snapshot) });
     leader
 }
 
@@ -96,7 +96,7 @@ fn install(term: u64, rows: Vec<LockRow>, done: bool) -> RaftMessage {
 fn a_snapshot_from_an_older_term_is_rejected() {
     let mut follower = server(4);
     let before = follower.clone();
-    let all = snapshot().table.rows(0, usize::MAX);
+    let all = snapshot().table.rows();
     let refuses = "to s2: wants row 0 of the snapshot up to 9, term 4, round 0";
     assert_eq!(hears(&mut follower, 2, install(3, all.clone(), true)), [refuses]);
     assert_eq!(follower, before);
@@ -110,7 +110,7 @@ fn a_snapshot_from_an_older_term_is_rejected() {
 #[test]
 fn a_snapshot_below_the_commit_index_is_not_installed() {
     let mut follower = server(4);
-    follower.table = LockTable::of_rows(snapshot().table.rows(0, 1));
+    follower.table = LockTable::of_rows(snapshot().table.rows()[..1].to_vec());
     follower.commit_index = Index(9);
     let before = follower.table.clone();
     hears(&mut follower, 2, install(4, Vec::new(), true));
@@ -120,7 +120,7 @@ fn a_snapshot_below_the_commit_index_is_not_installed() {
 #[test]
 fn a_follower_that_receives_only_snapshots_reports_its_pings() {
     let Snapshot { last, configuration, table } = snapshot();
-    let rows = table.rows(0, table.len());
+    let rows = table.rows();
     let whole = InstallSnapshot {
         term: Term(1),
         last,

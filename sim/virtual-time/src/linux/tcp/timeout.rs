@@ -1,27 +1,14 @@
-//! Retransmission, keep-alive and the timeouts that end a connection. The values are Linux's
-//! defaults, from tcp(7) and the kernel's `ip-sysctl` documentation.
+//! Retransmission, keep-alive and the timeouts that end a connection.
 
 use super::end::{End, Owner, State};
 use super::{Body, Effect, EndId, Tcp};
 use crate::{NodeId, Time};
+use locklab_contract::time::nanos;
+use locklab_sim::tcp::{self, ACCEPT_TIMEOUT, CONNECT_TIMEOUT, FIN_TIMEOUT, MAX_RTO, ORPHAN_TIMEOUT, SEND_TIMEOUT};
 use std::collections::VecDeque;
 
 const MILLISECOND: u64 = 1_000_000;
 const SECOND: u64 = 1_000 * MILLISECOND;
-
-const HANDSHAKE_RTO: u64 = SECOND;
-const MIN_RTO: u64 = 200 * MILLISECOND;
-const MAX_RTO: u64 = 120 * SECOND;
-/// `tcp_syn_retries` = 6.
-const CONNECT_TIMEOUT: u64 = 127 * SECOND;
-/// `tcp_synack_retries` = 5.
-const ACCEPT_TIMEOUT: u64 = 63 * SECOND;
-/// `tcp_retries2` = 15.
-const SEND_TIMEOUT: u64 = 924_600 * MILLISECOND;
-/// `tcp_orphan_retries` = 0, which stands for 8.
-const ORPHAN_TIMEOUT: u64 = 102_200 * MILLISECOND;
-/// `tcp_fin_timeout`.
-const FIN_TIMEOUT: u64 = 60 * SECOND;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Action {
@@ -97,26 +84,25 @@ impl End {
         } else if self.state == State::Failed {
             None
         } else if self.owner == Owner::Nobody {
-            Some((self.last_heard.0 + FIN_TIMEOUT, Action::GiveUp))
+            Some((self.last_heard.0 + nanos(FIN_TIMEOUT), Action::GiveUp))
         } else {
             self.options.keep_alive.then(|| self.next_keep_alive())
         }
     }
 
     fn next_retransmission(&self) -> (u64, Action) {
-        let rto = if self.is_established() { MIN_RTO } else { HANDSHAKE_RTO };
-        let backoff = (rto << self.retransmissions.min(10)).min(MAX_RTO);
+        let backoff = nanos(tcp::backoff(self.is_established(), self.retransmissions));
         let (since, next) = (self.waiting_since.0, self.last_transmission.0 + backoff);
         // A peer that answers window probes may keep its window closed.
         let silent_since = if self.in_flight == 0 { since.max(self.last_heard.0) } else { since };
         let give_up = match (self.state, self.user_timeout(), self.owner) {
-            (State::SynReceived, ..) => since + ACCEPT_TIMEOUT,
-            (State::SynSent, user, _) => since + user.unwrap_or(CONNECT_TIMEOUT),
+            (State::SynReceived, ..) => since + nanos(ACCEPT_TIMEOUT),
+            (State::SynSent, user, _) => since + user.unwrap_or(nanos(CONNECT_TIMEOUT)),
             (_, Some(user), _) => since + user,
             // A closed socket gives up in place of a retransmission, even if it was closed late.
-            (.., Owner::Nobody) if backoff == MAX_RTO => next,
-            (.., Owner::Nobody) => next.max(silent_since + ORPHAN_TIMEOUT),
-            _ => silent_since + SEND_TIMEOUT,
+            (.., Owner::Nobody) if backoff == nanos(MAX_RTO) => next,
+            (.., Owner::Nobody) => next.max(silent_since + nanos(ORPHAN_TIMEOUT)),
+            _ => silent_since + nanos(SEND_TIMEOUT),
         };
         (next, Action::Retransmit).min((give_up, Action::GiveUp))
     }

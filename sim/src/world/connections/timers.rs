@@ -1,0 +1,118 @@
+//! Retransmission and keep-alive, and the timeouts with which they end a connection.
+
+use super::ends::{EndId, Stall, State};
+use crate::tcp;
+use crate::world::{Next, World};
+use locklab_contract::contract::DisconnectReason;
+use locklab_contract::time::Time;
+
+impl World {
+    /// Starts to retransmit what an end sent at this time, unless it does so already or is closed.
+    #[cold]
+    pub(super) fn stall(&mut self, id: EndId, since: Time) {
+        let end = &self.connections[id];
+        if end.stall.is_none() && end.state != State::Closed {
+            self.back_off(id, since, 0, since);
+        }
+    }
+
+    /// Sets the timer that follows a transmission at the time `last`.
+    fn back_off(&mut self, id: EndId, since: Time, retransmissions: u32, last: Time) {
+        let doublings = if self.connections.are_healed { 0 } else { retransmissions };
+        let next = last + tcp::backoff(self.connections[id].state != State::Connecting, doublings);
+        let timer = self.connections.next_generation();
+        self.connections[id].stall = Some(Stall { since, retransmissions, timer });
+        let at = next.min(self.gives_up_at(id, since)).max(self.now);
+        self.queue.push(at, Next::Retransmit { end: id, timer });
+    }
+
+    fn gives_up_at(&self, id: EndId, since: Time) -> Time {
+        let end = &self.connections[id];
+        let limit = match end.state {
+            State::Connecting => tcp::CONNECT_TIMEOUT,
+            State::Orphaned => tcp::ORPHAN_TIMEOUT,
+            State::Open | State::Closed => tcp::SEND_TIMEOUT,
+        };
+        since + end.keep_alive.map_or(limit, |it| it.silence_after(it.probes).min(limit))
+    }
+
+    /// Handles the timer of a stalled end, unless it is stale.
+    pub(in crate::world) fn retransmit(&mut self, id: EndId, timer: u64) {
+        let Some(stall) = self.connections[id].stall.filter(|it| it.timer == timer) else { return };
+        if self.now >= self.gives_up_at(id, stall.since) {
+            self.notify_of_end(id, DisconnectReason::TimedOut);
+            return self.abort(id);
+        }
+        if self.connections[id].state == State::Connecting && self.shake_hands(id) {
+            self.back_off(id, self.now, 0, self.now);
+        } else {
+            self.back_off(id, stall.since, stall.retransmissions + 1, self.now);
+        }
+        let end = &self.connections[id];
+        if end.state == State::Connecting {
+            return;
+        }
+        if end.has_unsent() {
+            if let Some(delay) = self.packet_delay(id) {
+                self.launch(id, delay);
+            }
+        } else {
+            self.ask_for_acknowledgement(id);
+        }
+    }
+
+    /// Sends a packet to which the peer's machine responds with an acknowledgement or a reset.
+    fn ask_for_acknowledgement(&mut self, id: EndId) {
+        let (_, to) = self.connections.slots(id);
+        if self.packet_delay(id).is_none() || !self.nodes[to].has_power {
+            return;
+        }
+        if self.connections[id.peer()].state == State::Closed {
+            self.reset(id.peer());
+        } else {
+            self.acknowledge(id);
+        }
+    }
+
+    /// Makes every stalled end retransmit now, and without backoff from now on.
+    pub(in crate::world) fn heal_connections(&mut self) {
+        self.connections.are_healed = true;
+        for id in self.connections.ids() {
+            if let Some(Stall { timer, .. }) = self.connections[id].stall {
+                self.queue.push(self.now, Next::Retransmit { end: id, timer });
+            }
+        }
+    }
+
+    /// Sets the timer for the first keep-alive probe after the peer was heard at this time.
+    pub(super) fn schedule_probe(&mut self, id: EndId, heard: Time) {
+        if let Some(keep_alive) = self.connections[id].keep_alive {
+            let timer = self.connections.next_generation();
+            self.connections[id].probe_timer = timer;
+            let at = (heard + keep_alive.idle).max(self.now);
+            self.queue.push(at, Next::Probe { end: id, timer });
+        }
+    }
+
+    /// Handles a keep-alive timer. A paused peer answers no probe, as if its machine were frozen.
+    pub(in crate::world) fn probe(&mut self, id: EndId, timer: u64) {
+        let end = &self.connections[id];
+        let is_current = end.state == State::Open && end.probe_timer == timer;
+        let Some(keep_alive) = end.keep_alive.filter(|_| is_current) else { return };
+        let (heard, (_, to)) = (end.last_heard, self.connections.slots(id));
+        let silence = self.now.since(heard);
+        if silence < keep_alive.idle {
+            return self.schedule_probe(id, heard);
+        }
+        if silence >= keep_alive.silence_after(keep_alive.probes) {
+            self.notify_of_end(id, DisconnectReason::TimedOut);
+            return self.reset(id);
+        }
+        self.queue.push(self.after(keep_alive.interval), Next::Probe { end: id, timer });
+        if self.nodes[to].faults.paused.is_empty() {
+            self.ask_for_acknowledgement(id);
+        } else {
+            self.faults.record_hit_on_all(&self.nodes[to].faults.paused);
+        }
+    }
+}
