@@ -188,6 +188,7 @@ fn keeps(assumption: Assumption, scenario: &Scenario) -> Result<(), Breach> {
         Assumption::ClientDisksKeepSyncedWrites => remembers(scenario, NodeKind::Clients),
         Assumption::ClientClocksJumpAtMost(most) => jumps(most, scenario, &[NodeKind::Clients]),
         Assumption::NoPartition => none(scenario, |fault| fault.kind.harm().cuts),
+        Assumption::OutageAtMost(most) => retransmission::outage(most, scenario),
         Assumption::NoReset => none(scenario, |fault| fault.kind.harm().resets),
         Assumption::NoLoss => {
             share(scenario, 0, |percents| percents.0, "are lost")?;

@@ -17,6 +17,7 @@ use locklab_sim::fault::LinkFault;
 use locklab_sim::links::{LinkRule, Links};
 use locklab_sim::network::Network;
 use locklab_sim::rng::SimRng;
+use locklab_sim::tcp;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::io;
@@ -62,9 +63,33 @@ struct MessageInFlight {
     from: usize,
     to: usize,
     payload: Vec<u8>,
+    /// Whether it was dropped, and is sent again when its time comes.
+    is_held: bool,
 }
 
 impl Inner {
+    /// Decides the fate of a message. If its lock needs connections, it arrives exactly once.
+    fn route(&mut self, now: Time, from: usize, to: usize, payload: &[u8]) {
+        let (hits, is_reliable) = (&mut self.hits, self.protocol.needs_connections());
+        let fate = self.links.fate(from, to, &mut self.rngs[from], |fault| hits[fault] += 1);
+        let delays = match fate {
+            Ok(_) if self.loses_renewal(from, to, payload) => return,
+            Ok((delay, copy)) => [Some(delay), copy.filter(|_| !is_reliable)],
+            Err(_) => [is_reliable.then(|| tcp::backoff(true, 0)), None],
+        };
+        for delay in delays.into_iter().flatten() {
+            if self.bytes + payload.len() > MAX_PENDING {
+                self.lost += 1;
+                continue;
+            }
+            self.bytes += payload.len();
+            self.in_flight += 1;
+            let (payload, is_held) = (payload.to_vec(), fate.is_err());
+            let message = MessageInFlight { from, to, payload, is_held };
+            self.waiting.insert((now + delay, self.in_flight), message);
+        }
+    }
+
     /// Returns true if a message is a renewal, and a fault takes renewals away on its link.
     fn loses_renewal(&mut self, from: usize, to: usize, payload: &[u8]) -> bool {
         let mut losses = self.links.renewal_losses(from, to).peekable();
@@ -158,26 +183,8 @@ impl Relay {
             return Err(FrameError::Misaddressed { from, to });
         };
         let now = self.epoch.get().time();
-        let hits = &mut inner.hits;
-        let rng = &mut inner.rngs[sender];
-        let fate = inner.links.fate(sender, receiver, rng, |fault| hits[fault] += 1);
-        if let Ok((delay, copy)) = fate
-            && !inner.loses_renewal(sender, receiver, &payload)
-        {
-            let delays = [Some(delay), copy].into_iter().flatten();
-            for delay in delays {
-                if inner.bytes + payload.len() > MAX_PENDING {
-                    inner.lost += 1;
-                    continue;
-                }
-                inner.bytes += payload.len();
-                inner.in_flight += 1;
-                let message =
-                    MessageInFlight { from: sender, to: receiver, payload: payload.clone() };
-                inner.waiting.insert((now + delay, inner.in_flight), message);
-            }
-            self.woken.notify_one();
-        }
+        inner.route(now, sender, receiver, &payload);
+        self.woken.notify_one();
         Ok(())
     }
 
@@ -195,7 +202,7 @@ impl Relay {
         let (Some(from), Some(to)) = (slot(from), slot(to)) else { return };
         inner.bytes += payload.len();
         inner.in_flight += 1;
-        inner.waiting.insert((sent, inner.in_flight), MessageInFlight { from, to, payload });
+        inner.waiting.insert((sent, inner.in_flight), MessageInFlight { from, to, payload, is_held: false });
         self.woken.notify_one();
     }
 
@@ -212,9 +219,12 @@ impl Relay {
             let next = {
                 let inner = &mut *self.inner.borrow_mut();
                 while let Some(entry) = inner.waiting.first_entry().filter(|e| e.key().0 <= now) {
-                    let MessageInFlight { to, payload, .. } = entry.remove();
+                    let MessageInFlight { from, to, payload, is_held } = entry.remove();
                     inner.bytes -= payload.len();
-                    inner.outgoing.send(&to, frame::frame(inner.run, &payload));
+                    match is_held {
+ true => inner.route(now, from, to, &payload),
+ false => inner.outgoing.send(&to, frame::frame(inner.run, &payload)),
+ }
                 }
                 inner.waiting.first_key_value().map(|((at, _), _)| at.since(now))
             };
@@ -233,7 +243,7 @@ impl Relay {
     /// Puts a rule on links; a cut takes what is on its way on them.
     pub(super) fn put(&self, rule: LinkRule) {
         let inner = &mut *self.inner.borrow_mut();
-        if matches!(rule.policy, LinkFault::Cut) {
+        if matches!(rule.policy, LinkFault::Cut) && !inner.protocol.needs_connections() {
             let LinkRule { fault, from, to, .. } = &rule;
             let cut =
                 |message: &MessageInFlight| from.contains(message.from) && to.contains(message.to);

@@ -1,10 +1,11 @@
 //! Whether a connection can hold a message back, which delays it without a bound.
 
 use super::reach::{NodeKind, cuts_off, reaches};
-use super::{Breach, none, share};
+use super::{Breach, none, share, within};
 use crate::scenario::Scenario;
 use locklab_contract::contract::Guarantee;
-use locklab_sim::fault::{DiskLoss, Fault};
+use locklab_sim::fault::{DiskLoss, Fault, FaultDuration};
+use std::time::Duration;
 use locklab_sim::network::Transport;
 
 /// Checks that no message on which a guarantee depends has to be retransmitted. If only the links
@@ -17,6 +18,24 @@ pub(super) fn is_unneeded(guarantee: Guarantee, scenario: &Scenario) -> Result<(
     };
     share(scenario, 0, |percents| percents.0, "are lost")?;
     none(scenario, |fault| parts.iter().any(|part| silences(fault, *part)))
+}
+
+/// Checks the total time for which links may drop every retransmission.
+pub(super) fn outage(most: Duration, scenario: &Scenario) -> Result<(), Breach> {
+    let run = scenario.heal_at + scenario.settle;
+    let lasts = |fault: &Fault| match fault.kind.lasting() {
+        FaultDuration::For(time) => time.min(scenario.heal_at),
+        FaultDuration::UntilHeal => scenario.heal_at,
+        FaultDuration::ForEver => run,
+    };
+    let drops = |fault: &&Fault| {
+        let harm = fault.kind.harm();
+        harm.kills.is_none() && (harm.cuts || harm.loses)
+    };
+    let of_faults: Duration = scenario.faults.iter().filter(drops).map(lasts).sum();
+    // At this rate, fifteen retransmissions in a row are lost once in a billion times.
+    let is_lossy = share(scenario, 25, |percents| percents.0, "are lost").is_err();
+    within(most, if is_lossy { run } else { of_faults.min(run) }, "links may be down for")
 }
 
 /// Returns true if a fault can drop packets to or from nodes of this kind without a reset.

@@ -130,6 +130,8 @@ pub enum Assumption {
     NoSessionEnded,
     /// No operator deletes a lock that is held.
     NoLockDeleted,
+    /// Partitions and message loss last no longer than this in total, so that TCP does not give up.
+    OutageAtMost(Duration),
 }
 
 /// How quickly a lock is freed and handed over. Together with the workload and the network, it
@@ -218,6 +220,7 @@ impl fmt::Display for Assumption {
             }
             Self::NoSessionEnded => f.write_str("no operator terminates a session"),
             Self::NoLockDeleted => f.write_str("no operator deletes a lock"),
+            Self::OutageAtMost(max) => write!(f, "no link is down for over {max:?}"),
         }
     }
 }

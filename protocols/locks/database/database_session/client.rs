@@ -1,6 +1,7 @@
 //! The client: the locks that its application holds, and the statements that it executes in turn.
 
-use super::connection::{Deadline, Link, RepeatStatement};
+use super::connection::{DatabaseClientTimer, Deadline, Link, keep_alive};
+use locklab_contract::contract::{Disconnect, DisconnectReason, KeepAlive};
 use super::{ConnectionId, DatabaseLock, DatabaseMessage, Statement, StatementResult};
 use locklab_contract::prelude::*;
 use std::collections::VecDeque;
@@ -35,15 +36,6 @@ pub struct DatabaseClient {
     pub(super) link: Link,
     /// The number of connections that it has requested.
     pub(super) connections: u64,
-    /// The number of statements on this connection.
-    pub(super) statements: u64,
-    /// The number of retransmissions of the current message, until their interval stops growing.
-    pub(super) repeats: u32,
-    /// Whether the server has acknowledged the statement in flight, which is then blocked.
-    pub(super) acknowledged: bool,
-    /// How long the server will have been silent when the timer fires. Zero without
-    /// `client_keepalive`.
-    pub(super) silence: Duration,
     /// The statements to execute; the first one is in flight.
     pub(super) waiting: VecDeque<Statement>,
     pub(super) deadline: Deadline,
@@ -59,10 +51,6 @@ impl DatabaseClient {
             server: ServerId::at(id.index() % usize::from(settings.nodes.max(1))),
             link: Link::Down,
             connections: 0,
-            statements: 0,
-            repeats: 0,
-            acknowledged: false,
-            silence: Duration::ZERO,
             waiting: VecDeque::new(),
             deadline: Deadline::None,
             transaction: Transaction::Empty,
@@ -80,7 +68,7 @@ impl DatabaseClient {
     pub(crate) fn connection(&self) -> Option<ConnectionId> {
         match self.link {
             Link::Open(connection) => Some(connection),
-            Link::Down | Link::Connecting => None,
+            Link::Down | Link::Connecting(_) => None,
         }
     }
 
@@ -167,7 +155,7 @@ impl DatabaseClient {
         if self.settings.rolls_back(result) && !self.settings.hides_rollback {
             self.lose_all(connection, fx);
         }
-        self.deadline = Deadline::None;
+        self.take_deadline(fx);
         self.begin(fx);
     }
 
@@ -226,15 +214,14 @@ impl DatabaseClient {
         fx: &mut Effects<Self>,
     ) {
         self.link = Link::Down;
-        (self.acknowledged, self.silence) = (false, Duration::ZERO);
-        fx.disarm(RepeatStatement);
+        fx.close(self.server, connection.socket);
         let transaction = std::mem::replace(&mut self.transaction, Transaction::Empty);
         // The error of a blocked statement tells the application that its transaction has ended.
         let is_blocked = self.settings.in_transaction() && self.awaited_lock().is_some();
         if self.settings.watches_connection || is_blocked {
             self.lose_all(connection, fx);
         }
-        let deadline = std::mem::replace(&mut self.deadline, Deadline::None);
+        let deadline = self.take_deadline(fx);
         let is_abandoned = deadline == Deadline::Passed || transaction == Transaction::RollingBack;
         let definite = by_server && !self.settings.is_pooled();
         let statements = std::mem::take(&mut self.waiting).into_iter().enumerate();
@@ -255,7 +242,7 @@ impl DatabaseClient {
 
 impl Node for DatabaseClient {
     type Message = DatabaseMessage;
-    type Timer = RepeatStatement;
+    type Timer = DatabaseClientTimer;
     type Disk = ();
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
@@ -264,9 +251,20 @@ impl Node for DatabaseClient {
             Input::Command(Command::Acquire { locks }) => self.acquire(&locks, fx),
             Input::Command(Command::Release { lock }) => self.release(lock, fx),
             Input::Message { from: NodeId::Server(from), body } => self.receive(from, &body, fx),
-            Input::Fired(RepeatStatement) => self.on_timer(fx),
+            Input::Fired(timer) => self.on_timer(timer, fx),
             _ => {}
         }
+    }
+
+    fn disconnected(&mut self, end: Disconnect, fx: &mut Effects<Self>) {
+        let has_ended = |it: &ConnectionId| (end.peer, end.connection) == (self.server.into(), it.socket);
+        if let Some(connection) = self.connection().filter(has_ended) {
+            self.closed(connection, end.reason != DisconnectReason::TimedOut, fx);
+        }
+    }
+
+    fn keep_alive(&self) -> Option<KeepAlive> {
+        self.settings.client_keepalive.map(keep_alive)
     }
 
     fn closed_connections(&self) -> Vec<(NodeId, DatabaseMessage)> {

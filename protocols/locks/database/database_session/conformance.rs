@@ -106,17 +106,9 @@ impl fmt::Display for DatabaseMessage {
         match self {
             Self::Connect(request) => write!(f, "connect {request}"),
             Self::Accepted(request, id) => write!(f, "connection {id} accepted: {request}"),
-            Self::Execute(id, number, statement) => {
-                write!(f, "{statement} (connection {id}, no. {number})")
-            }
-            Self::Result(id, number, result) => {
-                write!(f, "{result} (connection {id}, no. {number})")
-            }
-            Self::Probe(id) => write!(f, "is connection {id} alive?"),
-            Self::Alive(id) => write!(f, "connection {id} is alive"),
+            Self::Execute(id, statement) => write!(f, "{statement} (connection {id})"),
+            Self::Result(id, result) => write!(f, "{result} (connection {id})"),
             Self::Closed(id) => write!(f, "connection {id} is closed"),
-            Self::Working(id, number) => write!(f, "working (connection {id}, no. {number})"),
-            Self::Received(id, number) => write!(f, "received (connection {id}, no. {number})"),
             Self::ReadOnly(request) => write!(f, "read only: {request}"),
             Self::Terminate(id) => write!(f, "end connection {id}"),
             Self::Pair(timeline, body) => match body {

@@ -15,14 +15,12 @@
 //!
 //! # Connections
 //!
-//! The simulated network loses, duplicates and reorders messages, and a connection hides this as
-//! TCP does. A client has one numbered statement in flight, and retransmits it until the server
-//! responds or acknowledges it. A blocked client is then silent, and the server retransmits the
-//! result. Either end resets a connection that it does not know.
+//! These locks run only on the simulator's connections. A client sends each statement once, and has
+//! one in flight at a time.
 //!
 //! When a process crashes, its machine [closes](Node::closed_connections) its connections. When a
 //! machine fails or a link is cut, the peer is not notified. The server then keeps the session
-//! until its [keep-alive](DatabaseLock::keepalive) times out, and a blocked client waits for
+//! until its [keep-alive](DatabaseLock::keepalive) or a retransmission times out, and a blocked client waits for
 //! [its own](DatabaseLock::client_keepalive). A real kernel answers probes for a paused process;
 //! here a pause stops the whole machine, as in a VM migration.
 //!
@@ -55,7 +53,7 @@ mod sessions;
 mod state;
 
 pub use client::DatabaseClient;
-pub use connection::RepeatStatement;
+pub use connection::DatabaseClientTimer;
 pub use disk::{DatabaseDisk, DatabaseRole, TableChange, TokenTable};
 pub use lock_manager::{Backend, LockManager, ManagedLock, SessionWaiter};
 pub use message::{
@@ -100,8 +98,8 @@ pub struct DatabaseLock {
     #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "servers"))]
     pub keepalive: Option<Duration>,
     /// Time after which a client drops its connection to a silent server (libpq's `keepalives_idle`
-    /// and `tcp_user_timeout`); at most 15 minutes for an unacknowledged statement. If unset, it
-    /// waits forever. The default is 2 hours 11 minutes on Linux, and 40 seconds for SQL Server.
+    /// and `tcp_user_timeout`). If unset, it waits forever, or 15 minutes if its statement is not
+    /// acknowledged. The default is 2 hours 11 minutes on Linux, and 40 seconds for SQL Server.
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "1s", "most" = "365days"))]
     pub client_keepalive: Option<Duration>,
@@ -536,6 +534,14 @@ impl Protocol for DatabaseLock {
             Side::Client => vec!["acquire_timeout", "random_order", "shared"],
             Side::Server => vec!["client_keepalive", "nodes", "shared"],
         }
+    }
+
+    fn needs_connections(&self) -> bool {
+        true
+    }
+
+    fn connection(&self, message: &DatabaseMessage) -> u64 {
+        message.socket()
     }
 
     fn promises(&self) -> Vec<Promise> {

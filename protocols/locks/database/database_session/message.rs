@@ -13,6 +13,13 @@ pub struct ConnectionRequest {
     pub number: u64,
 }
 
+impl ConnectionRequest {
+    /// Returns the number by which the simulator tells this client's connections apart.
+    pub(super) fn socket(self) -> u64 {
+        u64::from(self.owner.incarnation.0) << 32 | self.number
+    }
+}
+
 /// A connection that the server has accepted.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct ConnectionId {
@@ -20,6 +27,8 @@ pub struct ConnectionId {
     pub life: Incarnation,
     /// Its number in that life.
     pub number: u64,
+    /// The simulator's number for it.
+    pub socket: u64,
 }
 
 /// A statement of a client.
@@ -57,27 +66,29 @@ pub enum DatabaseMessage {
     Connect(ConnectionRequest),
     /// The server has accepted it.
     Accepted(ConnectionRequest, ConnectionId),
-    /// A statement, with its number on this connection.
-    Execute(ConnectionId, u64, Statement),
-    /// The result of the statement with this number.
-    Result(ConnectionId, u64, StatementResult),
-    /// A keep-alive probe, from either end.
-    Probe(ConnectionId),
-    /// The response to a probe.
-    Alive(ConnectionId),
+    /// A statement. A connection has one at a time.
+    Execute(ConnectionId, Statement),
+    /// The result of the statement.
+    Result(ConnectionId, StatementResult),
     /// The connection is closed, or was never open.
     Closed(ConnectionId),
-    /// The server acknowledges the statement with this number, which has no result yet. The client
-    /// stops retransmitting it.
-    Working(ConnectionId, u64),
     /// This server only follows: it gives no connection.
     ReadOnly(ConnectionRequest),
     /// A message between the servers of a pair.
     Pair(Timeline, PairMessage),
     /// An operator ends the session of this connection: `pg_terminate_backend`, `KILL`.
     Terminate(ConnectionId),
-    /// The client acknowledges the result of a statement that it no longer retransmits.
-    Received(ConnectionId, u64),
+}
+
+impl DatabaseMessage {
+    /// Returns the simulator's number for the connection that carries it.
+    pub(super) fn socket(&self) -> u64 {
+        match self {
+            Self::Connect(request) | Self::Accepted(request, _) | Self::ReadOnly(request) => request.socket(),
+            Self::Execute(id, _) | Self::Result(id, _) | Self::Closed(id) | Self::Terminate(id) => id.socket,
+            Self::Pair(..) => 0,
+        }
+    }
 }
 
 /// The stream of changes of one primary in one of its lives.

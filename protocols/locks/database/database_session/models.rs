@@ -16,9 +16,9 @@ pub(super) fn all(size: ModelSize) -> Vec<ModelConfig<DatabaseLock>> {
         return Vec::new();
     }
     let clients = size.clients();
-    // In an untimed model, keep-alive could end any session at any moment.
-    let patient = |kind| DatabaseLock { client_keepalive: None, ..DatabaseLock::with(kind) };
-    let lock = |kind| DatabaseLock { counter: true, keepalive: None, ..patient(kind) };
+    // The model has no keep-alive.
+    let patient = |kind| DatabaseLock { keepalive: None, client_keepalive: None, ..DatabaseLock::with(kind) };
+    let lock = |kind| DatabaseLock { counter: true, ..patient(kind) };
     let of = |kind| contention(lock(kind), clients);
     let mut configs = vec![
         of(DatabaseLockKind::Postgres),
@@ -48,16 +48,14 @@ fn with_faults(lock: DatabaseLock, clients: usize) -> Vec<ModelConfig<DatabaseLo
     let counting = DatabaseLock { counter: true, ..lock };
     let client_crash = up_to(lock, 2).with_bounds(|bounds| {
         (bounds.crashes, bounds.crashing) = (1, CrashingNodes::Clients);
-        if lock.keepalive.is_none() {
-            // A session whose connection is never closed would keep its lock forever.
-            (bounds.power_failures, bounds.drops) = (0, 0);
-        }
+        // A session whose connection is never closed keeps its lock forever.
+        bounds.power_failures = 0;
     });
     let server_crash = up_to(counting, 2).with_bounds(|all| all.crashing = CrashingNodes::Servers);
     let mut configs = vec![
         up_to(counting, 4).with_timers_only().with_bounds(|bounds| bounds.delays = Some(2)),
         client_crash,
-        // A blocked client hangs if the server's close does not reach it.
+        // A blocked client hangs if the server loses power.
         server_crash.clone().violating(&[Guarantee::LeaseKept, Guarantee::Progress]),
         with_closes_delivered(server_crash).named("1 server that keeps its power"),
     ];
@@ -68,11 +66,11 @@ fn with_faults(lock: DatabaseLock, clients: usize) -> Vec<ModelConfig<DatabaseLo
     configs
 }
 
-/// Allows only crashes of processes, whose machines close their connections, and no lost message.
-/// A blocked client then learns of a crash, so progress holds.
+/// Allows only crashes of processes, whose machines close their connections. A blocked
+/// client then learns of a crash, so progress holds.
 fn with_closes_delivered(config: ModelConfig<DatabaseLock>) -> ModelConfig<DatabaseLock> {
     let config = config.ignoring(&[Guarantee::LeaseKept]);
-    config.with_bounds(|bounds| (bounds.power_failures, bounds.drops) = (0, 0))
+    config.with_bounds(|bounds| bounds.power_failures = 0)
 }
 
 /// Returns configurations of PostgreSQL's lock for the settings that are off by default.

@@ -1,43 +1,38 @@
 //! The promises of locks that last as long as their session.
 
-use super::connection::{MAX_BACKOFF, RETRANSMISSION_LIMIT, probing_time};
+use super::connection::{MAX_BACKOFF, keep_alive};
 use super::pair::SILENCE;
 use super::{DatabaseLock, Standby, StatementResult};
 use locklab_contract::contract::Pace;
 use locklab_contract::prelude::*;
 
+/// The longest outage after which Linux still retransmits, rounded down.
+const MAX_OUTAGE: Assumption = Assumption::OutageAtMost(Duration::from_secs(800));
+
+/// Returns the longest pause during which a node cannot miss all of its peer's probes.
+fn tolerated_pause(keepalive: Duration) -> Duration {
+    (keepalive - keep_alive(keepalive).idle) * 3 / 4
+}
+
 impl DatabaseLock {
     /// Returns the keep-alive time against which delays are measured, if either end has one.
     fn shortest_keepalive(&self) -> Option<Duration> {
-        let client = self.client_keepalive.map(|client| {
-            // A client that the server probes often enough never sends probes itself.
-            let is_probed = self.keepalive.is_some_and(|server| server <= client);
-            if is_probed { RETRANSMISSION_LIMIT * 2 } else { probing_time(client) * 2 }
-        });
-        self.keepalive.into_iter().chain(client).min()
+        self.keepalive.into_iter().chain(self.client_keepalive).min()
     }
 
     /// Returns the assumptions under which a session lasts until its client ends it.
     fn lasting_session(&self) -> Vec<Assumption> {
         let mut assumes =
-            vec![Assumption::ServersStayUp, Assumption::NoReset, Assumption::NoSessionEnded];
+            vec![Assumption::ServersStayUp, Assumption::NoReset, Assumption::NoSessionEnded, MAX_OUTAGE];
         assumes.extend(self.no_failover().into_iter().skip(1));
         if self.rolls_back(StatementResult::Deadlocked) {
             // A deadlock victim loses its transaction's other locks.
             assumes.push(Assumption::OneLockAtATime);
         }
-        assumes.extend(self.keepalive.map(|time| Assumption::ClientPauseAtMost(time / 2)));
-        if let Some(keepalive) = self.shortest_keepalive() {
-            if self.client_keepalive.is_some() && self.counter {
-                assumes.push(Assumption::SyncAtMost(keepalive / 8));
-            }
-            assumes.extend([
-                Assumption::ServerPauseAtMost(keepalive / 8),
-                Assumption::DelayAtMost(keepalive / 16),
-                Assumption::ClockRateWithinPercent(20),
-                Assumption::NoPartition,
-                Assumption::NoLoss,
-            ]);
+        assumes.extend(self.keepalive.map(tolerated_pause).map(Assumption::ClientPauseAtMost));
+        assumes.extend(self.client_keepalive.map(tolerated_pause).map(Assumption::ServerPauseAtMost));
+        if self.shortest_keepalive().is_some() {
+            assumes.extend([Assumption::NoPartition, Assumption::NoLoss]);
         }
         if let Some(timeout) = self.idle_timeout {
             // The session is idle for the whole critical section.
@@ -116,7 +111,7 @@ impl DatabaseLock {
         };
         let mut promises = vec![Promise::progress(pace, &[&assumes, &connected, &delivered])];
         if self.shortest_keepalive().is_none() && !self.is_pair() {
-            let never_closed = [Assumption::NoSessionEnded];
+            let never_closed = [Assumption::NoSessionEnded, MAX_OUTAGE];
             promises.push(Promise::progress(pace, &[&assumes, &connected, &never_closed]));
         }
         if let Some((server, client)) = self.keepalive.zip(self.client_keepalive) {

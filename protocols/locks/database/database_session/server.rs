@@ -1,5 +1,7 @@
 //! The server: sessions and their statements, on top of an in-memory lock manager.
 
+use super::connection::keep_alive;
+use locklab_contract::contract::{Disconnect, KeepAlive};
 use super::disk::{DatabaseDisk, TableChange};
 use super::lock_manager::{Backend, LockRequest, SessionWaiter};
 use super::state::{DatabaseServer, SessionTimer};
@@ -7,16 +9,10 @@ use super::{DatabaseLockKind, DatabaseMessage, DeadlockCheck, Statement, Stateme
 use locklab_contract::prelude::*;
 
 impl DatabaseServer {
-    fn execute(&mut self, number: u64, place: u64, statement: Statement, fx: &mut Effects<Self>) {
+    fn execute(&mut self, number: u64, statement: Statement, fx: &mut Effects<Self>) {
         let Some(connection) = self.connections.get_mut(&number) else { return };
-        if place <= connection.statement {
-            return self.acknowledge(number, place, fx);
-        }
-        connection.statement = place;
+        connection.is_busy = true;
         let is_rollback = connection.result.take().is_some_and(|of| self.settings.rolls_back(of));
-        if connection.resends.take().is_some() {
-            fx.disarm(SessionTimer::Resend(number));
-        }
         if !self.waits_for_session(number, statement, is_rollback, fx) {
             self.run(number, statement, is_rollback, fx);
         }
@@ -223,22 +219,15 @@ impl Node for DatabaseServer {
             }
             Input::Message { from, body } => match body {
                 DatabaseMessage::Connect(request) => self.connect(request, fx),
-                DatabaseMessage::Execute(id, place, statement) => {
-                    if let Some(number) = self.heard(from, id, fx) {
-                        self.execute(number, place, statement, fx);
+                DatabaseMessage::Execute(id, statement) => {
+                    if let Some(number) = self.open(from, id, fx) {
+                        self.execute(number, statement, fx);
                     }
-                }
-                DatabaseMessage::Alive(id) => {
-                    self.heard(from, id, fx);
-                }
-                DatabaseMessage::Probe(id) => self.answer_probe(from, id, fx),
-                DatabaseMessage::Received(id, place) if id.life == self.life => {
-                    self.stop_resending(id.number, place, fx);
                 }
                 DatabaseMessage::Closed(id) if id.life == self.life => {
                     self.disconnect(id.number, fx);
                 }
-                DatabaseMessage::Terminate(id) if id.life == self.life => self.terminate(id, fx),
+                DatabaseMessage::Terminate(id) if id.life == self.life => self.terminate(id.number, fx),
                 DatabaseMessage::Pair(theirs, body) => self.on_peer_message(theirs, body, fx),
                 _ => {}
             },
@@ -251,10 +240,8 @@ impl Node for DatabaseServer {
                     self.fail(number, StatementResult::Deadlocked, fx);
                 }
             }
-            Input::Fired(SessionTimer::Probe(number)) => self.probe(number, fx),
             Input::Fired(SessionTimer::Idle(number)) => self.end_if_idle(number, fx),
             Input::Fired(SessionTimer::Reusable(session)) => self.reuse(Backend(session), fx),
-            Input::Fired(SessionTimer::Resend(number)) => self.resend(number, fx),
             Input::Fired(SessionTimer::SemiSync(position)) => self.stop_waiting(position, fx),
             Input::Fired(SessionTimer::Heartbeat) => self.beat(fx),
             Input::Fired(SessionTimer::Silence(heard)) => self.take_over(heard, fx),
@@ -267,10 +254,23 @@ impl Node for DatabaseServer {
         }
     }
 
+    fn disconnected(&mut self, end: Disconnect, fx: &mut Effects<Self>) {
+        let ended = self.connections.iter().find(|(_, one)| {
+            (end.peer, end.connection) == (one.request.owner.client.into(), one.request.socket())
+        });
+        if let Some((&number, _)) = ended {
+            self.disconnect(number, fx);
+        }
+    }
+
+    fn keep_alive(&self) -> Option<KeepAlive> {
+        self.settings.keepalive.map(keep_alive)
+    }
+
     fn closed_connections(&self) -> Vec<(NodeId, DatabaseMessage)> {
         let closed = self.connections.iter().map(|(number, connection)| {
             let client = connection.request.owner.client;
-            (client.into(), DatabaseMessage::Closed(self.id(*number)))
+            (client.into(), DatabaseMessage::Closed(self.id(*number, connection.request)))
         });
         closed.collect()
     }

@@ -16,8 +16,6 @@ pub enum SessionTimer {
     LockTimeout(u64),
     /// The deadlock check of its statement.
     DeadlockCheck(u64),
-    /// The next keep-alive probe.
-    Probe(u64),
     /// The primary's next heartbeat to its standby.
     Heartbeat,
     /// The standby has received nothing since the heartbeat with this number.
@@ -26,8 +24,6 @@ pub enum SessionTimer {
     Idle(u64),
     /// The pooled session with this number has opened, or has finished its statement.
     Reusable(u64),
-    /// The client has not acknowledged the result of its statement.
-    Resend(u64),
     /// The timeout of the semisynchronous commit at this log position.
     SemiSync(u64),
 }
@@ -36,19 +32,14 @@ pub enum SessionTimer {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct ServedConnection {
     pub(super) request: ConnectionRequest,
-    /// The number of its last statement.
-    pub(super) statement: u64,
-    /// The result of that, once there is one.
+    /// Whether it has a statement without a result.
+    pub(super) is_busy: bool,
+    /// The result of its last statement.
     pub(super) result: Option<StatementResult>,
     /// The session that executes its statements. Behind a pooler it has one only as long as it needs it.
     pub(super) backend: Option<Backend>,
-    /// The number of probes since the client was last heard.
-    pub(super) unanswered: u32,
     /// The result of a statement that still occupies its pooled session.
     pub(super) pending: Option<StatementResult>,
-    /// The number of retransmissions of the result. Set from the time when the server acknowledges
-    /// a statement until the client acknowledges its result.
-    pub(super) resends: Option<u32>,
     /// Whether the connection has ended while its statement is blocked, unnoticed by the session.
     pub(super) closed: bool,
 }

@@ -3,6 +3,7 @@
 use super::connection::{Connection, Next};
 use super::statement::{JobStatement, JobStatementId, JobTimes};
 use super::{JobMessage, JobRun, ShedLock, TABLE};
+use locklab_contract::contract::Disconnect;
 use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
@@ -162,27 +163,21 @@ impl JobClient {
                 fx.draw(2);
             }
             (Next::Resubmit, _) => self.ask_the_time(lock, fx),
-            (Next::Executed { done, .. }, JobStage::Locks) => self.locked(lock, run, done, fx),
-            (Next::Executed { done: true, .. }, JobStage::Runs) => {
+            (Next::Executed { done }, JobStage::Locks) => self.locked(lock, run, done, fx),
+            (Next::Executed { done: true }, JobStage::Runs) => {
                 self.schedule_extension(lock, run, fx);
             }
-            (Next::Executed { done: false, .. }, JobStage::Runs) => {
+            (Next::Executed { done: false }, JobStage::Runs) => {
                 self.extension_refused(lock, run)
             }
             // A failed extension ends the extensions.
             (Next::Wait, _) | (_, JobStage::Runs) => {}
-            // Before a restart, an earlier copy of the statement may have freed the row.
-            (Next::Fail | Next::Executed { done: false, was_retransmitted: true }, _) => {
-                self.fail(lock, number, fx);
-            }
-            (Next::Executed { done, .. }, JobStage::Unlocks) => self.unlocked(lock, run, done, fx),
+            (Next::Fail, _) => self.fail(lock, number, fx),
+            (Next::Executed { done }, JobStage::Unlocks) => self.unlocked(lock, run, done, fx),
         }
     }
 
     fn responded(&mut self, id: JobStatementId, done: bool, fx: &mut Effects<Self>) {
-        if done {
-            fx.send(TABLE, JobMessage::Acknowledge(id));
-        }
         if id.run.owner == self.me {
             self.advance(id.lock, fx, |connection, fx| connection.responded(id, done, fx));
         }
@@ -286,9 +281,6 @@ impl Node for JobClient {
             Input::Message { body: JobMessage::Response(id, done), .. } => {
                 self.responded(id, done, fx);
             }
-            Input::Message { body: JobMessage::Reset(id), .. } if id.run.owner == self.me => {
-                self.advance(id.lock, fx, |connection, fx| connection.reset(id, fx));
-            }
             Input::Drawn(draw) => {
                 if let Some(lock) = self.draws_for.pop_front()
                     && let Some(connection) = self.connections.get_mut(&lock)
@@ -298,6 +290,12 @@ impl Node for JobClient {
             }
             Input::Fired(JobTimeout(lock, number)) => self.timer_fired(lock, number, fx),
             _ => {}
+        }
+    }
+
+    fn disconnected(&mut self, end: Disconnect, fx: &mut Effects<Self>) {
+        if let Ok(lock) = u32::try_from(end.connection) {
+            self.advance(LockId(lock), fx, Connection::reset);
         }
     }
 

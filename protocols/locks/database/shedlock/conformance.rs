@@ -77,8 +77,6 @@ impl fmt::Display for JobMessage {
             Self::Extended(lock, run, false) => write!(f, "did not extend {lock} for {run}"),
             Self::Request(id, statement) => write!(f, "{id}: {statement:?}"),
             Self::Response(id, done) => write!(f, "{id}: {done}"),
-            Self::Acknowledge(id) => write!(f, "{id}: acknowledged"),
-            Self::Reset(id) => write!(f, "{id}: connection reset"),
             Self::Delete(lock) => write!(f, "delete {lock}"),
         }
     }

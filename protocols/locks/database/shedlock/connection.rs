@@ -1,7 +1,7 @@
-//! An instance's connection to the database: TCP, and a pool such as HikariCP.
+//! An instance's connection to the database, and a pool such as HikariCP.
 //!
-//! A statement is sent once, and retransmitted until it is answered, times out, or the connection
-//! is reset. With [`connection_timeout`](ShedLock::connection_timeout), it may first have to wait
+//! A statement is sent once, and fails if it times out or its connection is reset. With
+//! [`connection_timeout`](ShedLock::connection_timeout), it may first have to wait
 //! for the pool to open a connection or to test an idle one (`HikariPool.getConnection`).
 
 use super::statement::{JobStatement, JobStatementId};
@@ -42,9 +42,8 @@ enum State {
 struct InFlight {
     id: JobStatementId,
     statement: JobStatement,
-    /// The longest time until it is sent again.
+    /// The longest sleep before it is sent again, if it is a `Connect` that is refused.
     backoff: Duration,
-    was_retransmitted: bool,
 }
 
 /// What the instance has to do next about a statement.
@@ -58,7 +57,6 @@ pub(super) enum Next {
     /// The statement was executed. It changed the row or not.
     Executed {
         done: bool,
-        was_retransmitted: bool,
     },
     /// The statement failed, and may or may not have been executed.
     Fail,
@@ -74,15 +72,13 @@ pub(super) struct Connection {
     state: State,
     starts_fresh: bool,
     sequence: u64,
-    /// The sequence number of the last `Connect`. Resets of earlier connections are ignored.
-    opened: u64,
     in_flight: Option<InFlight>,
     /// The statement that waits for the pool.
     waiting: Option<(JobRun, JobStatement)>,
 }
 
 impl Connection {
-    /// Returns `None` if statements are not retransmitted.
+    /// Returns `None` if jobs have no connections of their own.
     ///
     /// The first instance sends its first statement at once. A search for limits runs one seed, and
     /// must not miss a late grant because of a draw.
@@ -95,7 +91,6 @@ impl Connection {
             state: if connection_timeout.is_some() { State::New } else { State::Fresh },
             starts_fresh: client == ClientId(1),
             sequence: 0,
-            opened: 0,
             in_flight: None,
             waiting: None,
         })
@@ -151,19 +146,11 @@ impl Connection {
         let id = JobStatementId { lock, run, sequence: self.sequence };
         let mut timeout = self.statement_timeout;
         if statement == JobStatement::Connect {
-            self.opened = self.sequence;
             timeout = self.connection_timeout.unwrap_or(timeout);
         }
         fx.arm(JobTimeout(lock, DEADLINE), Clock::Monotonic, timeout);
-        let backoff = self.retransmit_every;
-        self.transmit(InFlight { id, statement, backoff, was_retransmitted: false }, fx)
-    }
-
-    fn transmit(&mut self, sent: InFlight, fx: &mut Fx) -> Next {
-        self.in_flight = Some(sent);
-        fx.send(TABLE, JobMessage::Request(sent.id, sent.statement));
-        let wait = self.retransmit_every..=sent.backoff;
-        fx.arm(JobTimeout(sent.id.lock, sent.id.run.number), Clock::Monotonic, wait);
+        self.in_flight = Some(InFlight { id, statement, backoff: self.retransmit_every });
+        fx.send(TABLE, JobMessage::Request(id, statement));
         Next::Wait
     }
 
@@ -176,15 +163,10 @@ impl Connection {
         match (number, self.in_flight) {
             (IDLE, _) => self.become_idle(),
             (DEADLINE, Some(_)) => return self.close(fx),
-            (_, Some(mut sent)) => {
-                // The pool backs off if it is refused, but not if its packets are only dropped.
-                // Both look the same here, so the wait is random.
-                if sent.statement == JobStatement::Connect {
-                    sent.backoff = (sent.backoff * 2).min(MAX_BACKOFF).max(sent.backoff);
-                }
-                self.transmit(InFlight { was_retransmitted: true, ..sent }, fx);
+            (_, Some(InFlight { id, statement: JobStatement::Connect, .. })) => {
+                fx.send(TABLE, JobMessage::Request(id, JobStatement::Connect));
             }
-            (_, None) => {}
+            _ => {}
         }
         Next::Wait
     }
@@ -198,7 +180,7 @@ impl Connection {
         }
         match sent.statement {
             JobStatement::Connect => Next::Resubmit,
-            _ => Next::Executed { done, was_retransmitted: sent.was_retransmitted },
+            _ => Next::Executed { done },
         }
     }
 
@@ -209,17 +191,22 @@ impl Connection {
         };
     }
 
-    /// Handles a reset of the connection that carried this statement.
-    pub(super) fn reset(&mut self, id: JobStatementId, fx: &mut Fx) -> Next {
-        if id.sequence < self.opened {
-            return Next::Wait;
-        }
-        match self.in_flight.filter(|sent| sent.statement != JobStatement::Connect) {
+    /// Handles the end of the connection.
+    pub(super) fn reset(&mut self, fx: &mut Fx) -> Next {
+        match self.in_flight {
+            Some(sent @ InFlight { id, statement: JobStatement::Connect, backoff }) => {
+                let sleep = self.retransmit_every..=backoff;
+                fx.arm(JobTimeout(id.lock, id.run.number), Clock::Monotonic, sleep);
+                let backoff = (backoff * 2).min(MAX_BACKOFF).max(backoff);
+                self.in_flight = Some(InFlight { backoff, ..sent });
+                return Next::Wait;
+            }
             Some(InFlight { id, statement, .. }) if self.state == State::New => {
                 (self.state, self.waiting) = (State::Closed, Some((id.run, statement)));
                 return self.send(id.lock, id.run, JobStatement::Connect, fx);
             }
             Some(_) => return self.close(fx),
+            None if self.connection_timeout.is_none() => return Next::Wait,
             None => {}
         }
         self.state = match self.state {
@@ -232,6 +219,7 @@ impl Connection {
     fn close(&mut self, fx: &mut Fx) -> Next {
         if let Some(InFlight { id, .. }) = self.in_flight {
             disarm(id, fx);
+            fx.close(TABLE, id.lock.0.into());
         }
         self.cancel();
         if self.connection_timeout.is_some() {

@@ -20,12 +20,10 @@ mod client;
 mod conformance;
 mod connection;
 mod models;
-mod responses;
 mod statement;
 mod table;
 
 pub use client::{JobClient, JobStage, JobTimeout};
-pub use responses::JobRetransmission;
 pub use statement::{JobStatement, JobStatementId, JobTimes};
 pub use table::{JobRow, JobTable, JobTableServer};
 
@@ -70,14 +68,14 @@ pub struct ShedLock {
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "clients"))]
     pub statement_timeout: Duration,
-    /// The interval at which an unanswered statement is retransmitted until it times out, as TCP
-    /// does. If unset, a lost message loses the statement.
+    /// How soon an instance tries again if the database refuses a connection. If set, each job has
+    /// its own connection in every scenario, and a reset fails its statement at once.
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "10ms", "most" = "1day"))]
     pub retransmit_every: Option<Duration>,
     /// How long a statement waits for the pool to open a connection or to test an idle one, but at
     /// least 250 ms. The wait uses up the lease, and a statement that fails is not repeated. If unset,
-    /// connections are never reset. Has an effect only with `retransmit_every`.
+    /// there is no pool. Has an effect only with `retransmit_every`.
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
     pub connection_timeout: Option<Duration>,
@@ -202,14 +200,10 @@ pub enum JobMessage {
     Extended(LockId, JobRun, bool),
     /// An operator deletes the row of a job.
     Delete(LockId),
-    /// The connection that carried this statement was reset.
-    Reset(JobStatementId),
-    /// A statement on a connection, or a copy of it.
+    /// A statement on a job's connection.
     Request(JobStatementId, JobStatement),
     /// Whether the statement changed the row.
     Response(JobStatementId, bool),
-    /// The instance has received the response to a statement that changed the row.
-    Acknowledge(JobStatementId),
 }
 
 /// The family: one lock.
@@ -325,6 +319,17 @@ impl Protocol for ShedLock {
 
     fn semantics(&self) -> Semantics {
         Semantics { waiters_end_leases: true, renews: self.keep_alive, ..Semantics::default() }
+    }
+
+    fn needs_connections(&self) -> bool {
+        self.retransmit_every.is_some()
+    }
+
+    fn connection(&self, message: &JobMessage) -> u64 {
+        match message {
+            JobMessage::Request(id, _) | JobMessage::Response(id, _) => id.lock.0.into(),
+            _ => 0,
+        }
     }
 
     fn is_renewal(&self, message: &JobMessage) -> bool {

@@ -6,7 +6,7 @@ use super::JobRun;
 use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
-/// Identifies a statement, so that the database executes only one of its copies.
+/// Identifies a statement, so that an instance can discard a late response.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct JobStatementId {
     /// The job.

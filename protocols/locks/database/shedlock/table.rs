@@ -1,6 +1,5 @@
 //! The table: one row for each job.
 
-use super::responses::{JobRetransmission, Responses};
 use super::statement::{JobStatement, JobStatementId, JobTimes};
 use super::{JobMessage, JobRun, ShedLock};
 use locklab_contract::prelude::*;
@@ -39,9 +38,6 @@ pub struct JobTableServer {
     table: JobTable,
     /// The statements for which it looks at its clock, in this order.
     asks_the_time: VecDeque<JobMessage>,
-    /// Set if a restart has reset the earlier connections.
-    has_restarted: bool,
-    responses: Responses,
 }
 
 impl JobTableServer {
@@ -51,8 +47,6 @@ impl JobTableServer {
             own: BTreeMap::new(),
             table: disk.clone(),
             asks_the_time: VecDeque::new(),
-            has_restarted: false,
-            responses: Responses::default(),
         }
     }
 
@@ -63,11 +57,6 @@ impl JobTableServer {
     /// Returns the settings of an instance, which stand for the parameters of its statements.
     fn settings(&self, instance: impl Into<NodeId>) -> ShedLock {
         *self.own.get(&instance.into()).unwrap_or(&self.shared)
-    }
-
-    /// Returns true if the connections of an instance can be reset.
-    fn has_pool(&self, instance: impl Into<NodeId>) -> bool {
-        self.settings(instance).pool_timeout().is_some()
     }
 
     /// Returns the row of a job, if it was ever run.
@@ -133,7 +122,7 @@ impl JobTableServer {
         fx.notify(LeaseEvent::Expired { lock, owner });
     }
 
-    /// Executes a statement that arrived on a connection, unless it is a copy.
+    /// Executes a statement that arrived on a job's connection.
     fn serve(
         &mut self,
         id: JobStatementId,
@@ -141,29 +130,15 @@ impl JobTableServer {
         own: Reading,
         fx: &mut Effects<Self>,
     ) {
-        if self.responses.repeat(id, fx) {
-            return;
-        }
         let JobStatementId { lock, run, .. } = id;
         let or_own = |times: Option<JobTimes>| times.unwrap_or(own.into());
-        let can_be_reset = self.has_restarted && self.has_pool(run.owner.client);
         let done = match statement {
             JobStatement::Connect => false,
-            // The grant was sent before a restart, and the kernel may still have delivered it.
-            JobStatement::Lock(_) if self.row(lock).is_some_and(|row| row.run == Some(run)) => true,
-            _ if can_be_reset && !self.responses.is_open(id) => {
-                return fx.send(run.owner.client, JobMessage::Reset(id));
-            }
             JobStatement::Lock(times) => self.lock(lock, run, or_own(times), fx),
             JobStatement::Extend(times) => self.extend(lock, run, or_own(times), fx),
             JobStatement::Unlock(times) => self.unlock(lock, run, or_own(times).now, fx),
         };
-        let is_grant = done && matches!(statement, JobStatement::Lock(_));
-        self.responses.send(id, done, fx);
-        if is_grant {
-            let settings = self.settings(run.owner.client);
-            self.responses.retransmit_until_acknowledged(id, &settings, fx);
-        }
+        fx.send(run.owner.client, JobMessage::Response(id, done));
     }
 
     /// Executes a statement at the time that it carries, or else at the database's time `own`.
@@ -182,28 +157,22 @@ impl JobTableServer {
                 fx.send(run.owner.client, JobMessage::Extended(lock, run, done));
             }
             JobMessage::Request(id, statement) => self.serve(id, statement, own, fx),
-            JobMessage::Acknowledge(id) => self.responses.acknowledged(id, fx),
             JobMessage::Delete(lock) => self.delete(lock, fx),
             JobMessage::Locked(..)
             | JobMessage::Unlocked(..)
             | JobMessage::Extended(..)
-            | JobMessage::Response(..)
-            | JobMessage::Reset(..) => {}
+            | JobMessage::Response(..) => {}
         }
     }
 }
 
 impl Node for JobTableServer {
     type Message = JobMessage;
-    type Timer = JobRetransmission;
+    type Timer = Never;
     type Disk = JobTable;
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
         match input {
-            Input::Started(incarnation) if incarnation > Incarnation(1) => {
-                let mut settings = self.own.values().chain([&self.shared]);
-                self.has_restarted = settings.any(|it| it.pool_timeout().is_some());
-            }
             Input::Message { from, body } if self.settings(from).database_time => {
                 self.asks_the_time.push_back(body);
                 fx.read_clock(Clock::Wall);
@@ -214,12 +183,7 @@ impl Node for JobTableServer {
                     self.execute(statement, now, fx);
                 }
             }
-            Input::Fired(timer) => self.responses.retransmit(timer, fx),
             _ => {}
         }
-    }
-
-    fn closed_connections(&self) -> Vec<(NodeId, JobMessage)> {
-        self.responses.resets().filter(|(instance, _)| self.has_pool(*instance)).collect()
     }
 }

@@ -99,7 +99,7 @@ impl<'a> LimitSearch<'a> {
     fn observe(&mut self) -> Result<(), NotTested> {
         let lease = self.timeout("lease").or(self.entry.default_lease()).unwrap_or(COMMON_LEASE);
         let keepalive = self.timeout("keepalive").filter(|_| self.timeout("lease").is_none());
-        let job = keepalive.map_or(lease + lease / 10, |keepalive| keepalive / 2);
+        let job = keepalive.map_or(lease + lease / 10, |keepalive| keepalive * 5 / 2);
         let job = job.div_f64(1.0 - self.planner.conditions.drift());
         let scenario = self.scenario(&self.planner.alone(Injection::Nothing, Duration::ZERO, job));
         if let Some(why) = scenario.why_not_for(&*self.lock) {

@@ -1,6 +1,7 @@
 //! Retransmission and keep-alive, and the timeouts with which they end a connection.
 
 use super::ends::{EndId, Stall, State};
+use crate::outcome::{Fate, TraceEvent};
 use crate::tcp;
 use crate::world::{Next, World};
 use locklab_contract::contract::DisconnectReason;
@@ -114,5 +115,17 @@ impl World {
         } else {
             self.faults.record_hit_on_all(&self.nodes[to].faults.paused);
         }
+        if self.observer.is_tracing() && self.connections[id].last_heard > heard {
+            self.trace_keep_alive(id);
+        }
+    }
+
+    /// Shows the response to a probe as a message that takes no time.
+    fn trace_keep_alive(&mut self, id: EndId) {
+        let (own, peer) = self.connections.slots(id);
+        let (from, to, sent) = (self.nodes[peer].id, self.nodes[own].id, self.now);
+        let message = "KeepAlive".to_owned();
+        self.trace_sent(peer, to, message.clone(), Fate::Arrives(sent));
+        self.trace(|| TraceEvent::Delivered { from, to, message, sent });
     }
 }

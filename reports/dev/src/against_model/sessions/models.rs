@@ -65,7 +65,7 @@ impl DatabaseModel {
     fn hear(&mut self, session: usize, message: &DatabaseMessage) {
         match message {
             DatabaseMessage::Accepted(_, id) => _ = self.connections.insert(session, *id),
-            DatabaseMessage::Result(_, _, result) => {
+            DatabaseMessage::Result(_, result) => {
                 let answer = match result {
                     StatementResult::Locked(None) => SessionAnswer::Granted(None),
                     StatementResult::Unlocked(true) => SessionAnswer::Released,
@@ -91,9 +91,8 @@ impl DatabaseModel {
     }
 
     fn execute(&mut self, session: usize, statement: Statement) {
-        self.requests += 1;
         let id = self.connections[&session];
-        self.say(session, DatabaseMessage::Execute(id, self.requests, statement));
+        self.say(session, DatabaseMessage::Execute(id, statement));
     }
 
     /// Returns the place of the waiter that the real server has answered, in the queue of the first lock that is free.
