@@ -471,6 +471,10 @@ fn with_clock<P: Protocol, C: Clone>(
 fn survives_crash<P: Protocol>(effect: &SystemEffect<P>) -> bool {
     match effect {
         Effect::Send { .. } | Effect::Write(_) | Effect::Sync | Effect::Notify(_) => true,
-        Effect::Arm { .. } | Effect::Disarm(_) | Effect::ReadClock(_) | Effect::Draw(_) | Effect::Close(..) => false,
+        Effect::Arm { .. }
+        | Effect::Disarm(_)
+        | Effect::ReadClock(_)
+        | Effect::Draw(_)
+        | Effect::Close(..) => false,
     }
 }

@@ -155,8 +155,9 @@
 //! ```
 
 pub use locklab_contract::contract::{
-    AgreementResult, Assumption, Clock, Codec, Command, Completion, Disconnect, DisconnectReason, Disk, DiskChange, Effects,
-    Facts, Fencing, Guarantee, Input, InputOf, KeepAlive, LeaseEvent, LockEvent, LockSet, Mode, Never, Node,
-    Opaque, OpaqueState, OperatorAct, Pace, Postcard, Promise, Promises, Protocol, Reading, Role,
-    Semantics, Servers, Sharing, Side, SlotEvent, Span, Wire,
+    AgreementResult, Assumption, Clock, Codec, Command, Completion, Disconnect, DisconnectReason,
+    Disk, DiskChange, Effects, Facts, Fencing, Guarantee, Input, InputOf, KeepAlive, LeaseEvent,
+    LockEvent, LockSet, Mode, Never, Node, Opaque, OpaqueState, OperatorAct, Pace, Postcard,
+    Promise, Promises, Protocol, Reading, Role, Semantics, Servers, Sharing, Side, SlotEvent, Span,
+    Wire,
 };

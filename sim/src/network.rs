@@ -37,7 +37,9 @@ pub struct Network {
 /// Which links of a simulated lock are connections, and which carry datagrams.
 ///
 /// A partition or a loss discards a datagram. A connection sends it again, and delivers it late.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
+)]
 #[serde(rename_all = "kebab-case")]
 pub enum Transport {
     /// Connections for products and for the storage, and datagrams for other locks.

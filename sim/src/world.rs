@@ -258,7 +258,10 @@ impl World {
     fn messages(&self) -> impl Iterator<Item = &MessageHandle> {
         let travelling = self.queue.iter().filter_map(|next| match next {
             Next::Arrival { body, .. } | Next::Notice { body, .. } => Some(body),
-            Next::Segment { .. } | Next::Retransmit { .. } | Next::Probe { .. } | Next::Due { .. }
+            Next::Segment { .. }
+            | Next::Retransmit { .. }
+            | Next::Probe { .. }
+            | Next::Due { .. }
             | Next::Wake { .. }
             | Next::Fault(_)
             | Next::Recovery { .. }

@@ -24,7 +24,8 @@ pub use process::{ClientProcess, ClientTimer};
 
 use crate::application::{AppTimer, Workload};
 use crate::contract::{
-    Disconnect, DiskChange, Effect, Effects, Fencing, Input, KeepAlive, Machine, Node, OperatorAct, Protocol, Servers,
+    Disconnect, DiskChange, Effect, Effects, Fencing, Input, KeepAlive, Machine, Node, OperatorAct,
+    Protocol, Servers,
 };
 use crate::id::{ClientId, Incarnation, NodeId, ServerId};
 use crate::storage::{Storage, StorageChange, StorageDisk, StorageMessage};

@@ -10,6 +10,7 @@ use locklab_scenarios::judge::{Cell, Expectations, Judgement, Totals, judge};
 use locklab_scenarios::program;
 use locklab_scenarios::scenario::{ExpectedVerdict, Scenario};
 use locklab_sim::Recording;
+use locklab_sim::network::Transport;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -121,7 +122,10 @@ impl Row {
             Ok(run) => row.live = judge(&expectations, &Totals::of(run.outcome)),
             Err(error) => row.failed = Some(error.to_string()),
         }
-        let one = |seed| Totals::of(lock.run(scenario, seed, Recording::Nothing));
+        // The relay drops messages, as a network of datagrams does.
+        let mut scenario = scenario.clone();
+        scenario.network.transport = Transport::Datagrams;
+        let one = |seed| Totals::of(lock.run(&scenario, seed, Recording::Nothing));
         let totals = (1..=SEEDS).map(one).fold(Totals::default(), Totals::merge);
         row.simulated = judge(&expectations, &totals);
         row

@@ -202,7 +202,9 @@ impl Relay {
         let (Some(from), Some(to)) = (slot(from), slot(to)) else { return };
         inner.bytes += payload.len();
         inner.in_flight += 1;
-        inner.waiting.insert((sent, inner.in_flight), MessageInFlight { from, to, payload, is_held: false });
+        inner
+            .waiting
+            .insert((sent, inner.in_flight), MessageInFlight { from, to, payload, is_held: false });
         self.woken.notify_one();
     }
 
@@ -222,9 +224,9 @@ impl Relay {
                     let MessageInFlight { from, to, payload, is_held } = entry.remove();
                     inner.bytes -= payload.len();
                     match is_held {
- true => inner.route(now, from, to, &payload),
- false => inner.outgoing.send(&to, frame::frame(inner.run, &payload)),
- }
+                        true => inner.route(now, from, to, &payload),
+                        false => inner.outgoing.send(&to, frame::frame(inner.run, &payload)),
+                    }
                 }
                 inner.waiting.first_key_value().map(|((at, _), _)| at.since(now))
             };

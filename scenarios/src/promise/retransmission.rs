@@ -5,8 +5,8 @@ use super::{Breach, none, share, within};
 use crate::scenario::Scenario;
 use locklab_contract::contract::Guarantee;
 use locklab_sim::fault::{DiskLoss, Fault, FaultDuration};
-use std::time::Duration;
 use locklab_sim::network::Transport;
+use std::time::Duration;
 
 /// Checks that no message on which a guarantee depends has to be retransmitted. If only the links
 /// to the storage are connections, that concerns only the data.

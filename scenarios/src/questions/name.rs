@@ -100,7 +100,16 @@ impl Case {
         let is_on_connections = words.skip(CONNECTIONS);
         let is_fenced = unfenced.is_some();
         let steps = iter::from_fn(|| words.step()).collect();
-        let case = Self { question, load, steps, watch_ms, servers, has_slow_writes, is_on_connections, is_fenced };
+        let case = Self {
+            question,
+            load,
+            steps,
+            watch_ms,
+            servers,
+            has_slow_writes,
+            is_on_connections,
+            is_fenced,
+        };
         (case.name() == name).then_some(case)
     }
 }

@@ -5,13 +5,13 @@ use super::case::{exchange_ms, slow_down_writes};
 use super::setup::{SCALE_MS, Setup, millis};
 use crate::any_lock::AnyLock;
 use crate::any_lock::hosted::Host;
-use locklab_sim::network::Transport;
 use crate::registry::RegisteredLock;
 use crate::scenario::{LEASE, Scenario, SettingsTable, TIMEOUT_SETTINGS, granted, pause};
 use locklab_contract::contract::{Promise, Trigger};
 use locklab_contract::text::parse_duration;
 use locklab_sim::explore::{Exploration, Explored};
 use locklab_sim::fault::Target;
+use locklab_sim::network::Transport;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -90,7 +90,8 @@ impl<'a> Subject<'a> {
             setup,
             frees_lost_lock: false,
             has_both_links: lock.host() == Host::Simulator
- && lock.product().is_none() && base.network.transport == Transport::Native,
+                && lock.product().is_none()
+                && base.network.transport == Transport::Native,
             can_slow_writes: probe.network != base.network && probe.is_for(&*lock),
             promises: lock.promises(),
             lock,

@@ -8,7 +8,8 @@ use toml::de::DeTable;
 /// Returns true if a scenario has the keys that every release writes when it saves one. If such a
 /// file has no `transport`, its run was on datagrams.
 pub(super) fn has_every_key(scenario: &DeTable<'_>) -> bool {
-    let keys = "about source clients fencing sync_time heal_at settle progress_within workload network";
+    let keys =
+        "about source clients fencing sync_time heal_at settle progress_within workload network";
     keys.split(' ').all(|key| scenario.contains_key(key))
 }
 

@@ -95,10 +95,8 @@ fn fewer_sections(scenario: &Scenario) -> Vec<Scenario> {
 fn calmer_network(scenario: &Scenario) -> Vec<Scenario> {
     let usual = Network { transport: scenario.network.transport, ..Network::default() };
     let calm = Network { delay: Delay::Constant(Duration::from_millis(5)), ..usual.clone() };
-    let calmer: Vec<Network> = [calm, usual]
-        .into_iter()
-        .take_while(|calmer| *calmer != scenario.network)
-        .collect();
+    let calmer: Vec<Network> =
+        [calm, usual].into_iter().take_while(|calmer| *calmer != scenario.network).collect();
     let calmer = calmer.into_iter();
     let mut smaller: Vec<Scenario> =
         calmer.map(|network| with(scenario, |smaller| smaller.network = network)).collect();

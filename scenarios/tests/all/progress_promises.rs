@@ -71,6 +71,14 @@ impl Protocol for ForgetfulStandby {
         servers.live().flat_map(|(_, server)| server.locks().owners(lock)).collect()
     }
 
+    fn needs_connections(&self) -> bool {
+        true
+    }
+
+    fn connection(&self, message: &DatabaseMessage) -> u64 {
+        self.0.connection(message)
+    }
+
     fn promises(&self) -> Vec<Promise> {
         self.0.promises()
     }

@@ -28,7 +28,12 @@ impl World {
     /// Returns the end on which a message leaves, or `None` if it is a datagram. A node that is
     /// down opens no connection.
     #[inline(always)]
-    pub(super) fn end_for(&mut self, from: usize, to: usize, body: &MessageHandle) -> Option<EndId> {
+    pub(super) fn end_for(
+        &mut self,
+        from: usize,
+        to: usize,
+        body: &MessageHandle,
+    ) -> Option<EndId> {
         let is_of_lock = body.is_of_lock();
         if !self.connections.carry(is_of_lock) {
             return None;
@@ -94,7 +99,8 @@ impl World {
 
     #[cold]
     fn trace_enqueued(&mut self, id: EndId, fate: Fate) {
-        let Some(Segment { payload: Payload::Message(body), .. }) = self.connections[id].outbox.back()
+        let Some(Segment { payload: Payload::Message(body), .. }) =
+            self.connections[id].outbox.back()
         else {
             return;
         };
@@ -197,7 +203,8 @@ impl World {
         let mut dropped = 0;
         for id in self.connections.ids() {
             let (from, to) = self.connections.slots(id);
-            let (in_flight, arrived) = (self.connections[id].in_flight, self.connections[id].last_arrival);
+            let (in_flight, arrived) =
+                (self.connections[id].in_flight, self.connections[id].last_arrival);
             if in_flight > 0 && is_cut(from, to) {
                 dropped += in_flight as u64;
                 self.lose_flight(id);

@@ -108,7 +108,8 @@ impl World {
     /// Drops the messages that are in flight on links that have just been cut.
     pub(super) fn cut_in_flight(&mut self, fault: usize, senders: &NodeSet, receivers: &NodeSet) {
         self.orderings.cut(senders, receivers);
-        let mut hits = self.cut_connections(|from, to| senders.contains(from) && receivers.contains(to));
+        let mut hits =
+            self.cut_connections(|from, to| senders.contains(from) && receivers.contains(to));
         for next in self.queue.waiting_mut() {
             if let Next::Arrival { from, to, cut, .. } = next
                 && !*cut

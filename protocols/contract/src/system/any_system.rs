@@ -14,8 +14,8 @@ use super::{
 use crate::account::Account;
 use crate::application::Workload;
 use crate::contract::{
-    AgreementResult, Disconnect, Effect, EffectList, Facts, Fencing, Input, KeepAlive, Mode, OperatorAct, Promise,
-    Protocol, Role, Semantics, ServerView,
+    AgreementResult, Disconnect, Effect, EffectList, Facts, Fencing, Input, KeepAlive, Mode,
+    OperatorAct, Promise, Protocol, Role, Semantics, ServerView,
 };
 use crate::id::{ClientId, Incarnation, LockId, NodeId, Owner, ServerId};
 use crate::stable_hash::StableHasher;

@@ -71,7 +71,11 @@ impl Isolation {
                     Effect::Notify(Event::Lock(LockEvent::Lost { lock })) => {
                         held.retain(|it| *it != lock)
                     }
-                    Effect::Send { .. } | Effect::Write(_) | Effect::Sync | Effect::Notify(_) | Effect::Close(..) => {}
+                    Effect::Send { .. }
+                    | Effect::Write(_)
+                    | Effect::Sync
+                    | Effect::Notify(_)
+                    | Effect::Close(..) => {}
                 }
             }
         }

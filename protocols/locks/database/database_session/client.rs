@@ -1,8 +1,8 @@
 //! The client: the locks that its application holds, and the statements that it executes in turn.
 
 use super::connection::{DatabaseClientTimer, Deadline, Link, keep_alive};
-use locklab_contract::contract::{Disconnect, DisconnectReason, KeepAlive};
 use super::{ConnectionId, DatabaseLock, DatabaseMessage, Statement, StatementResult};
+use locklab_contract::contract::{Disconnect, DisconnectReason, KeepAlive};
 use locklab_contract::prelude::*;
 use std::collections::VecDeque;
 
@@ -257,7 +257,8 @@ impl Node for DatabaseClient {
     }
 
     fn disconnected(&mut self, end: Disconnect, fx: &mut Effects<Self>) {
-        let has_ended = |it: &ConnectionId| (end.peer, end.connection) == (self.server.into(), it.socket);
+        let has_ended =
+            |it: &ConnectionId| (end.peer, end.connection) == (self.server.into(), it.socket);
         if let Some(connection) = self.connection().filter(has_ended) {
             self.closed(connection, end.reason != DisconnectReason::TimedOut, fx);
         }

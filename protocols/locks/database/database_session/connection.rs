@@ -121,7 +121,9 @@ impl DatabaseClient {
             }
             // It switches at once only the first time, because both servers may be standbys.
             DatabaseMessage::ReadOnly(request)
-                if is_awaited(request) && from == self.server && self.link == Link::Connecting(0) =>
+                if is_awaited(request)
+                    && from == self.server
+                    && self.link == Link::Connecting(0) =>
             {
                 self.switch_server();
                 self.connect(1, fx);

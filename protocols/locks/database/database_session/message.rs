@@ -84,8 +84,12 @@ impl DatabaseMessage {
     /// Returns the simulator's number for the connection that carries it.
     pub(super) fn socket(&self) -> u64 {
         match self {
-            Self::Connect(request) | Self::Accepted(request, _) | Self::ReadOnly(request) => request.socket(),
-            Self::Execute(id, _) | Self::Result(id, _) | Self::Closed(id) | Self::Terminate(id) => id.socket,
+            Self::Connect(request) | Self::Accepted(request, _) | Self::ReadOnly(request) => {
+                request.socket()
+            }
+            Self::Execute(id, _) | Self::Result(id, _) | Self::Closed(id) | Self::Terminate(id) => {
+                id.socket
+            }
             Self::Pair(..) => 0,
         }
     }

@@ -17,7 +17,8 @@ pub(super) fn all(size: ModelSize) -> Vec<ModelConfig<DatabaseLock>> {
     }
     let clients = size.clients();
     // The model has no keep-alive.
-    let patient = |kind| DatabaseLock { keepalive: None, client_keepalive: None, ..DatabaseLock::with(kind) };
+    let patient =
+        |kind| DatabaseLock { keepalive: None, client_keepalive: None, ..DatabaseLock::with(kind) };
     let lock = |kind| DatabaseLock { counter: true, ..patient(kind) };
     let of = |kind| contention(lock(kind), clients);
     let mut configs = vec![

@@ -22,15 +22,20 @@ impl DatabaseLock {
 
     /// Returns the assumptions under which a session lasts until its client ends it.
     fn lasting_session(&self) -> Vec<Assumption> {
-        let mut assumes =
-            vec![Assumption::ServersStayUp, Assumption::NoReset, Assumption::NoSessionEnded, MAX_OUTAGE];
+        let mut assumes = vec![
+            Assumption::ServersStayUp,
+            Assumption::NoReset,
+            Assumption::NoSessionEnded,
+            MAX_OUTAGE,
+        ];
         assumes.extend(self.no_failover().into_iter().skip(1));
         if self.rolls_back(StatementResult::Deadlocked) {
             // A deadlock victim loses its transaction's other locks.
             assumes.push(Assumption::OneLockAtATime);
         }
         assumes.extend(self.keepalive.map(tolerated_pause).map(Assumption::ClientPauseAtMost));
-        assumes.extend(self.client_keepalive.map(tolerated_pause).map(Assumption::ServerPauseAtMost));
+        assumes
+            .extend(self.client_keepalive.map(tolerated_pause).map(Assumption::ServerPauseAtMost));
         if self.shortest_keepalive().is_some() {
             assumes.extend([Assumption::NoPartition, Assumption::NoLoss]);
         }

@@ -1,11 +1,11 @@
 //! The server: sessions and their statements, on top of an in-memory lock manager.
 
 use super::connection::keep_alive;
-use locklab_contract::contract::{Disconnect, KeepAlive};
 use super::disk::{DatabaseDisk, TableChange};
 use super::lock_manager::{Backend, LockRequest, SessionWaiter};
 use super::state::{DatabaseServer, SessionTimer};
 use super::{DatabaseLockKind, DatabaseMessage, DeadlockCheck, Statement, StatementResult};
+use locklab_contract::contract::{Disconnect, KeepAlive};
 use locklab_contract::prelude::*;
 
 impl DatabaseServer {
@@ -227,7 +227,9 @@ impl Node for DatabaseServer {
                 DatabaseMessage::Closed(id) if id.life == self.life => {
                     self.disconnect(id.number, fx);
                 }
-                DatabaseMessage::Terminate(id) if id.life == self.life => self.terminate(id.number, fx),
+                DatabaseMessage::Terminate(id) if id.life == self.life => {
+                    self.terminate(id.number, fx)
+                }
                 DatabaseMessage::Pair(theirs, body) => self.on_peer_message(theirs, body, fx),
                 _ => {}
             },

@@ -167,9 +167,7 @@ impl JobClient {
             (Next::Executed { done: true }, JobStage::Runs) => {
                 self.schedule_extension(lock, run, fx);
             }
-            (Next::Executed { done: false }, JobStage::Runs) => {
-                self.extension_refused(lock, run)
-            }
+            (Next::Executed { done: false }, JobStage::Runs) => self.extension_refused(lock, run),
             // A failed extension ends the extensions.
             (Next::Wait, _) | (_, JobStage::Runs) => {}
             (Next::Fail, _) => self.fail(lock, number, fx),

@@ -42,12 +42,7 @@ pub struct JobTableServer {
 
 impl JobTableServer {
     pub(super) fn new(shared: ShedLock, disk: &JobTable) -> Self {
-        Self {
-            shared,
-            own: BTreeMap::new(),
-            table: disk.clone(),
-            asks_the_time: VecDeque::new(),
-        }
+        Self { shared, own: BTreeMap::new(), table: disk.clone(), asks_the_time: VecDeque::new() }
     }
 
     pub(super) fn register(&mut self, client: ClientId, settings: ShedLock) {

@@ -208,7 +208,7 @@ impl Protocol for ReadWrite {
     }
 
     fn ordering(&self, message: &ReadWriteMessage) -> Option<u64> {
-        self.settings.connection(&match *message {
+        self.settings.ordering(&match *message {
             ReadWriteMessage::Request(request, _) => request.into(),
             ReadWriteMessage::Reply(reply) => reply.into(),
         })

@@ -91,8 +91,11 @@ impl View {
                 Effect::Sync => self.machine.sync(),
                 Effect::Notify(event) => events.push(event),
                 Effect::Send { body, .. } => answer = Some(body),
-                Effect::Arm { .. } | Effect::Disarm(_) | Effect::ReadClock(_) | Effect::Draw(_) | Effect::Close(..) => {
-                }
+                Effect::Arm { .. }
+                | Effect::Disarm(_)
+                | Effect::ReadClock(_)
+                | Effect::Draw(_)
+                | Effect::Close(..) => {}
             }
         }
         if let Some(StorageMessage::Reply { reply, .. }) = answer {

@@ -7,7 +7,7 @@
 use super::Hazard;
 use super::answer::{Limit, NotTested, Witness};
 use super::plan::{Position, whole_millis};
-use super::search::{LimitSearch, bisect, witness};
+use super::search::{FINE, LimitSearch, bisect, witness};
 use super::trial::{HOLDER, Injection, Timing, Trial};
 use locklab_contract::contract::Trigger;
 use locklab_contract::id::ServerId;
@@ -29,7 +29,7 @@ impl LimitSearch<'_> {
             self.attempt(&self.planner.trial(Injection::PausedWrite, size, Position::BeforeWrite))
         };
         let Some(witness) = attempt(tolerated)? else { return Ok(limit) };
-        let (tolerated, witness) = bisect(witness, &[], attempt)?;
+        let (tolerated, witness) = bisect(witness, &[], FINE, attempt)?;
         let tolerated = whole_millis(tolerated.saturating_sub(self.planner.jitter() * 2));
         Ok(Limit { tolerated: Some(tolerated), witness: Some(witness) })
     }

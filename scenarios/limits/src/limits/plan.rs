@@ -119,15 +119,12 @@ impl Planner {
             (_, 0, _) | (Hazard::Failover, 1, _) => Vec::new(),
             (Hazard::ServerClockJump, ..) => vec![ServerClockJump],
             (Hazard::Restart, 1, _) => vec![LeaderRestart],
-            (Hazard::Restart, _, true) => vec![LeaderRestart, FullRestart],
+            (Hazard::Restart, _, true) => vec![LeaderRestart, FullRestart, MemberRestart],
             (Hazard::Restart, _, false) => vec![QuorumRestart, FullRestart],
             (Hazard::Failover, 2, true) => {
                 vec![UnreplicatedLoss, LeaderLoss, LeaderSplit, SplitBrain]
             }
-            (Hazard::Failover, ..) if self.is_forwarded => {
-                vec![LeaderLoss, SlowElection, ServerLoss]
-            }
-            (Hazard::Failover, _, true) => vec![LeaderLoss, SlowElection],
+            (Hazard::Failover, _, true) => vec![LeaderLoss, SlowElection, ServerLoss],
             (Hazard::Failover, _, false) => vec![ServerLoss],
             (Hazard::Partition, 1 | 2, _) => vec![HolderCut],
             (Hazard::Partition, ..) if self.is_forwarded => vec![HolderCut, LeaderSplit, ServerCut],
@@ -136,10 +133,10 @@ impl Planner {
         }
     }
 
-    /// A fault that delays the request or its reply can use up a lease before the job begins. This
-    /// does not apply to a session, which is renewed independently, and a fence makes it harmless.
+    /// A fault that delays the request or its reply can use up a lease before the job begins. A fence
+    /// makes that harmless.
     fn request_positions(&self) -> Vec<Position> {
-        if self.conditions.fenced || self.cycle.has_session || self.cycle.lease.is_none() {
+        if self.conditions.fenced || self.cycle.lease.is_none() {
             return Vec::new();
         }
         let before_reply = self.acquire_latency().saturating_sub(self.delays.1 / 2);
@@ -432,7 +429,10 @@ impl Planner {
             LeaderRestart | QuorumRestart | Injection::MemberRestart | FullRestart => {
                 let may_end_early = !self.conditions.fenced && self.job < self.window() * 3;
                 let between = between.into_iter().filter(|size| may_end_early && *size < self.job);
-                [MILLI, SECOND, self.window()].into_iter().chain(between).collect()
+                [MILLI, SECOND, self.window(), self.window() * 3]
+                    .into_iter()
+                    .chain(between)
+                    .collect()
             }
             LeaderLoss | SlowElection | ServerLoss | UnreplicatedLoss | SplitBrain => {
                 vec![self.window()]

@@ -33,6 +33,9 @@ const COMMON_LEASE: Duration = Duration::from_secs(10);
 /// A round-trip time at which no request times out.
 const FAST_ROUND_TRIP: Duration = Duration::from_millis(10);
 
+/// A limit is found to within one part in this many.
+pub(super) const FINE: u32 = 200;
+
 /// The pause durations, in seconds, that are tried when shortening the pause of a counterexample.
 const STALLS: [u32; 5] = [1, 5, 10, 15, 45];
 
@@ -227,7 +230,7 @@ impl<'a> LimitSearch<'a> {
 
     /// Returns the longest time from the failure of the holder's machine to the next grant, or
     /// `None` if no waiter ever takes over.
-    pub(crate) fn takeover(&self) -> Option<Duration> {
+    pub fn takeover(&self) -> Option<Duration> {
         self.takeover
     }
 
@@ -292,10 +295,24 @@ impl<'a> LimitSearch<'a> {
     pub fn violation(&self, hazard: Hazard) -> Result<Option<Witness>, NotTested> {
         let mut witnesses = self.trials(hazard)?.into_iter().map(|trial| self.attempt(&trial));
         let witness = witnesses.find_map(Result::transpose).transpose()?;
-        if witness.is_none() && hazard == Hazard::Partition && !self.planner.conditions.fenced {
-            return self.overtaken_write();
+        if hazard == Hazard::Partition && !self.planner.conditions.fenced {
+            return witness.map_or_else(
+                || self.overtaken_write(),
+                |it| self.shortest_partition(it).map(Some),
+            );
         }
         Ok(witness.map(|witness| self.with_shortest_stall(witness)))
+    }
+
+    /// Shortens a partition, to within a tenth. With TCP's backoff, one of half a lease can be enough.
+    fn shortest_partition(&self, mut shortest: Witness) -> Result<Witness, NotTested> {
+        for (injection, position) in self.planner.candidates(Hazard::Partition) {
+            let attempt = |size| self.attempt(&self.planner.trial(injection, size, position));
+            if let Some(witness) = attempt(shortest.trial.size * 9 / 10)? {
+                (_, shortest) = bisect(witness, &[], 10, attempt)?;
+            }
+        }
+        Ok(shortest)
     }
 
     /// Shortens the pause that accompanies a fault, as far as the violation remains.
@@ -323,7 +340,7 @@ impl<'a> LimitSearch<'a> {
             let attempt = |size| self.attempt(&self.planner.trial(injection, size, position));
             // A timing matters only if it fails at a size that all earlier ones tolerate.
             if let Some(witness) = attempt(held)? {
-                let (tolerated, witness) = bisect(witness, &closed_forms, attempt)?;
+                let (tolerated, witness) = bisect(witness, &closed_forms, FINE, attempt)?;
                 (held, smallest) = (tolerated, Some(witness));
             }
         }
@@ -433,14 +450,15 @@ pub(super) fn witness(trial: &Trial, run: &RunOutcome) -> Option<Witness> {
     Some(Witness { trial: trial.clone(), seed: run.seed, guarantee })
 }
 
-/// Narrows a violation down to half a percent of its size, starting near the `expected` limits.
+/// Narrows a violation down to one part in `parts` of its size, starting near the `expected` limits.
 /// Returns the largest size that was tolerated, and the smallest violation.
 pub(super) fn bisect(
     mut smallest: Witness,
     expected: &[Duration],
+    parts: u32,
     attempt: impl Fn(Duration) -> Result<Option<Witness>, NotTested>,
 ) -> Result<(Duration, Witness), NotTested> {
-    let precision = |size: Duration| whole_millis(size / 200).max(Duration::from_millis(10));
+    let precision = |size: Duration| whole_millis(size / parts).max(Duration::from_millis(10));
     let near = |limit: &Duration| [0, 1, 2, 4, 16].map(|steps| *limit + precision(*limit) * steps);
     let mut guesses = expected.iter().flat_map(near);
     let mut held = Duration::ZERO;

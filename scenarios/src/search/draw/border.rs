@@ -108,7 +108,8 @@ impl Draw {
             | Assumption::StorageKeepsWrites
             | Assumption::StorageComesBack
             | Assumption::NoSessionEnded
-            | Assumption::NoLockDeleted => {}
+            | Assumption::NoLockDeleted
+            | Assumption::OutageAtMost(_) => {}
         }
     }
 

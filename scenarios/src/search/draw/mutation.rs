@@ -71,7 +71,9 @@ impl Draw {
                 let position = self.position(other.faults.len());
                 changed.faults.push(other.faults[position].clone());
             }
-            5 => changed.network = Network { transport: changed.network.transport, ..self.network() },
+            5 => {
+                changed.network = Network { transport: changed.network.transport, ..self.network() }
+            }
             6 => changed.workload = self.workload(lease),
             7 => {
                 let lock = self.lock(entry.description(), lease);

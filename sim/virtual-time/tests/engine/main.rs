@@ -15,6 +15,7 @@ macro_rules! need_shell {
 mod cleanup;
 mod clocks;
 mod conformance;
+mod connections;
 mod determinism;
 mod disks;
 mod failures;

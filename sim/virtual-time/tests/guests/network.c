@@ -30,6 +30,9 @@ static void client(char **args) {
             set_option(fd, IPPROTO_TCP, TCP_KEEPCNT, 3);
         } else if (!strcmp(*args, "send")) {
             send(fd, "ping", 4, MSG_NOSIGNAL);
+        } else if (!strcmp(*args, "drain")) {
+            while (read(fd, reply, sizeof reply) > 0) {}
+            puts("drained");
         } else {
             long count = read(fd, reply, sizeof reply - 1);
             printf("read: %s\n", count > 0 ? reply : count ? strerror(errno) : "end of stream");

@@ -2,11 +2,11 @@
 
 use super::disk::{ErasedChange, ErasedDisk};
 use super::value::Value;
-use crate::contract::{Command, Disconnect, KeepAlive};
 use crate::contract::effects::{EffectList, Effects};
 use crate::contract::node::{Disk, Input, InputOf, Node, OperatorAct};
 use crate::contract::portable::Serializable;
 use crate::contract::specification::{Coverage, Step};
+use crate::contract::{Command, Disconnect, KeepAlive};
 use crate::id::{LockId, NodeId};
 use std::any::{Any, type_name};
 use std::fmt::{self, Debug};

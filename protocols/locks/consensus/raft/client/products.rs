@@ -40,7 +40,7 @@ impl RaftClient {
             Input::Command(Command::Acquire { locks }) => self.acquire_with_products(locks, fx),
             Input::Message { .. } if self.is_asleep() => {}
             Input::Message { from: NodeId::Server(from), body } => match body {
-                RaftMessage::Disconnected => self.disconnected(from, fx),
+                RaftMessage::Disconnected => self.server_closed(from, fx),
                 RaftMessage::WatchFailed(query) => self.watch_failed(from, query, fx),
                 RaftMessage::Reply(Reply::Alive { .. }) if self.has_timed_out() => {}
                 body => self.on_message(from, body, fx),

@@ -37,7 +37,8 @@ fn sends() -> RaftServer {
     leader.persistent.log.begin_after(snapshot.last);
     leader.persistent.snapshot = Some(snapshot.clone());
     let follower = leader.leader().expect("it leads").followers.get_mut(&ServerId(2));
-    follower.expect("it follows").sending = Some(OutgoingSnapshot { offset: 2, ..OutgoingSnapshot::of(&snapshot) });
+    follower.expect("it follows").sending =
+        Some(OutgoingSnapshot { offset: 2, ..OutgoingSnapshot::of(&snapshot) });
     leader
 }
 

@@ -4,7 +4,9 @@ use super::end::{End, Owner, State};
 use super::{Body, Effect, EndId, Tcp};
 use crate::{NodeId, Time};
 use locklab_contract::time::nanos;
-use locklab_sim::tcp::{self, ACCEPT_TIMEOUT, CONNECT_TIMEOUT, FIN_TIMEOUT, MAX_RTO, ORPHAN_TIMEOUT, SEND_TIMEOUT};
+use locklab_sim::tcp::{
+    self, ACCEPT_TIMEOUT, CONNECT_TIMEOUT, FIN_TIMEOUT, MAX_RTO, ORPHAN_TIMEOUT, SEND_TIMEOUT,
+};
 use std::collections::VecDeque;
 
 const MILLISECOND: u64 = 1_000_000;

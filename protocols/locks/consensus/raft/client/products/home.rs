@@ -29,7 +29,7 @@ impl RaftClient {
     }
 
     /// Reconnects at once after its server has closed the connection.
-    pub(super) fn disconnected(&mut self, server: ServerId, fx: &mut Fx) {
+    pub(super) fn server_closed(&mut self, server: ServerId, fx: &mut Fx) {
         if server != self.leader || !self.products.is_attached {
             return;
         }
