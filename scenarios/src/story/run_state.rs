@@ -17,6 +17,8 @@ pub(super) struct RunState {
     pub(super) paused: BTreeMap<NodeId, Time>,
     /// When each node last resumed after a pause.
     pub(super) resumed: BTreeMap<NodeId, Time>,
+    /// The time, sender and label of the latest late message.
+    pub(super) last_late: Option<(Time, NodeId, String)>,
     /// Nodes that are down, and since when.
     pub(super) down: BTreeMap<NodeId, Time>,
     /// When each node last started.

@@ -195,14 +195,16 @@ impl StoryWriter<'_> {
         sent: Time,
     ) {
         let waited_in_mailbox = self.state.resumed.get(&to).is_some_and(|at| *at >= sent);
-        let concerned = [from, to].into_iter().find_map(client_of);
-        match concerned {
-            Some(client) if at.since(sent) >= LATE && !waited_in_mailbox => {
-                let text = format!(
-                    "receives a message from {from} ({}) after a delay of {}",
-                    message_label(message),
-                    span(at.since(sent))
-                );
+        let is_late = at.since(sent) >= LATE && !waited_in_mailbox;
+        let concerned = [from, to].into_iter().find_map(client_of).filter(|_| is_late);
+        let late = concerned.map(|_| (at, from, message_label(message).to_string()));
+        // A connection delivers all the retries that it has held back at once.
+        let is_retry = std::mem::replace(&mut self.state.last_late, late.clone()) == late;
+        match concerned.zip(late) {
+            Some((client, (.., label))) if !is_retry => {
+                let delay = span(at.since(sent));
+                let text =
+                    format!("receives a message from {from} ({label}) after a delay of {delay}");
                 self.consequence(&[Consequence::Late], &[client], at, to, text);
             }
             _ => self.minor_line(at, to, || format!("from {from}: {message}")),

@@ -1,18 +1,11 @@
 //! Violations that follow from a product's design, and that its simulation cannot show.
 //!
-//! The simulated network drops messages. TCP keeps them, backs off, and delivers them late. Each
-//! rule here names a mechanism that depends on this, and applies to every product unless the product
-//! is known to have a defence.
+//! Each rule names a behaviour of a real client or server that its profile does not imitate.
 
 use super::lock_limits::LockLimits;
 use crate::limits::Hazard;
 use crate::wording::{duration, millis};
 use std::time::Duration;
-
-/// When Linux retransmits for the last time before it abandons a connection, rounded down.
-const TCP_GIVES_UP_MS: u64 = 800_000;
-
-const ETCD: [&str; 3] = ["etcd", "etcd-mutex", "etcdctl"];
 
 /// The products whose holder stops working when it loses contact with the servers.
 const STOP_IN_AN_OUTAGE: [&str; 7] = [
@@ -49,12 +42,8 @@ pub(super) fn weaknesses(
     let is = |names: &[&str]| names.contains(&profile);
     // A Deployment's "lease" is the delay before Kubernetes replaces a pod. No client renews it.
     if let Some(&lease) = limits.timeouts_ms.get("lease").filter(|_| profile != "deployment") {
-        let is_outlasted = job.saturating_add(longest_wait_for_a_grant(profile, lease)) >= lease;
-        let late = "a partition of over {} holds back the grant while its lease runs";
-        // TCP doubles its retransmission timeout, so a partition can delay a packet twice as long.
-        let shortest = limits.tolerated_pause_ms().unwrap_or(0).min(lease).saturating_sub(200) / 2;
-        // Curator suspends its holder a third of a session before the server can expire it.
-        add(is_outlasted && !is(&["curator", "curator-read-write"]), Partition, shortest, late);
+        // A read of go-redis can begin until redsync's own timeout, a twentieth of the lease.
+        let is_outlasted = job.saturating_add(5_000 + lease / 20) >= lease;
         let asleep = "the client is still backing off after an outage of {}, and its lease expires";
         let works_on = !limits.lease_is_fixed && !is(&STOP_IN_AN_OUTAGE);
         add(works_on && job >= lease, Restart, lease, asleep);
@@ -63,9 +52,10 @@ pub(super) fn weaknesses(
         let cleanup = "the delayed cleanup of a failed attempt deletes the next attempt's keys";
         add(profile == "redsync", Partition, lease, cleanup);
         let stuck = "a server vanishes, and the client waits for it until its lease expires";
-        let waits = is(&ETCD) || is(&["hazelcast"]) || profile == "kazoo" && job >= lease / 3;
+        let waits = profile == "hazelcast" || profile == "kazoo" && job >= lease / 3;
         add(waits, Failover, 0, stuck);
-        // To its clients, a server without power looks like a partition.
+        // To its clients, a server without power looks like a partition, which TCP's backoff can double.
+        let shortest = limits.tolerated_pause_ms().unwrap_or(0).min(lease).saturating_sub(200) / 2;
         let powerless = "the holder's server loses power for over {}, and the client waits for it";
         add(waits, Restart, shortest, powerless);
         // A session gives up if no keep-alive is answered within 5 s. The first is sent after 0.5 s.
@@ -92,34 +82,7 @@ pub(super) fn weaknesses(
             "the holder's machine pauses for over {}, and its health check ends the session";
         add(true, Pause, delay, check);
     }
-    if limits.timeouts_ms.contains_key("keepalive") {
-        // SQL Server probes every second, and gives up after five probes on Windows.
-        let limit = if profile == "sqlserver" { 5_000 } else { TCP_GIVES_UP_MS };
-        let cut = "a partition of over {} leaves the server's last packet unacknowledged";
-        add(job >= limit, Partition, limit, cut);
-        add(
-            true,
-            Pause,
-            limit,
-            "the holder's machine pauses for over {} before it acknowledges a packet",
-        );
-    }
     found
-}
-
-/// Returns how old a grant can be when the library still accepts it.
-fn longest_wait_for_a_grant(profile: &str, lease: u64) -> u64 {
-    match profile {
-        // The socket timeout of redis-py.
-        "redis-py" | "python-redis-lock" => 5_000,
-        // A read of go-redis can begin until redsync's own timeout, a twentieth of the lease.
-        "redsync" => 5_000 + lease / 20,
-        // Redisson's response timeout.
-        "redisson" | "rfencedlock" | "rreadwritelock" => 3_000,
-        // A ZooKeeper client disconnects after two thirds of its session without a reply.
-        "zookeeper" | "kazoo" | "interprocessmutex" | "interprocessreadwritelock" => lease * 2 / 3,
-        _ => u64::MAX,
-    }
 }
 
 /// Returns the shortest lease that a server accepts by default, and the setting that lowers it.

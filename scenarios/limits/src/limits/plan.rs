@@ -89,7 +89,8 @@ impl Planner {
             }
             _ => vec![Position::OldestLease, Position::Start],
         };
-        if matches!(hazard, Hazard::Restart | Hazard::Partition) {
+        // A restart cannot use up a session, which is renewed independently.
+        if hazard == Hazard::Partition || hazard == Hazard::Restart && !self.cycle.has_session {
             positions.extend(self.request_positions());
         }
         if hazard == Hazard::Partition && !self.conditions.fenced && self.cycle.lease.is_some() {
@@ -102,7 +103,17 @@ impl Planner {
         let with = |position| injections.iter().map(move |injection| (*injection, position));
         let has_queue = hazard == Hazard::Restart && self.elects() && !self.conditions.fenced;
         let queue = has_queue.then_some((Injection::FullRestart, Position::BeforeQueue));
-        positions.into_iter().flat_map(with).chain(queue).collect()
+        let member = has_queue.then_some((Injection::MemberRestart, Position::OldestLease));
+        // A retransmission comes at a time that depends on the round trip, so any delay is possible.
+        let can_hold =
+            hazard == Hazard::Partition && self.servers > 0 && !self.request_positions().is_empty();
+        let before_reply = self.acquire_latency().saturating_sub(self.delays.1 * 3 / 2);
+        let held = can_hold.then_some((Injection::HeldGrant, Position::Request(before_reply)));
+        positions
+            .into_iter()
+            .flat_map(with)
+            .chain([queue, member, held].into_iter().flatten())
+            .collect()
     }
 
     /// Returns true if a majority of the servers elects their leader.
@@ -119,7 +130,7 @@ impl Planner {
             (_, 0, _) | (Hazard::Failover, 1, _) => Vec::new(),
             (Hazard::ServerClockJump, ..) => vec![ServerClockJump],
             (Hazard::Restart, 1, _) => vec![LeaderRestart],
-            (Hazard::Restart, _, true) => vec![LeaderRestart, FullRestart, MemberRestart],
+            (Hazard::Restart, _, true) => vec![LeaderRestart, FullRestart],
             (Hazard::Restart, _, false) => vec![QuorumRestart, FullRestart],
             (Hazard::Failover, 2, true) => {
                 vec![UnreplicatedLoss, LeaderLoss, LeaderSplit, SplitBrain]
@@ -308,7 +319,9 @@ impl Planner {
         let granted = START + wait + MILLI;
         let write = granted + self.storage_round_trip() + trial.timing.job;
         let late = write.saturating_sub(self.waiter_lead()).max(granted);
-        let timing = Timing { early: Some(granted), late: Some(late), ..trial.timing };
+        // A waiter that times the lease itself must be there when the servers make the grant.
+        let rival = self.semantics.waiters_end_leases.then_some(whole_millis(self.cycle.granted));
+        let timing = Timing { early: Some(granted), late: Some(late), rival, ..trial.timing };
         self.rounded(trial.injection, trial.size, timing)
     }
 
@@ -423,10 +436,13 @@ impl Planner {
         match injection {
             _ if position == Position::BeforeRelease => vec![self.window() + lease / 2],
             _ if position == Position::BeforeQueue => vec![self.window()],
+            // The lease ends just before the job does, or before it begins.
+            HeldGrant => vec![lease.saturating_sub(self.job * 9 / 10).max(SECOND), self.window()],
+            MemberRestart => vec![self.window()],
             _ if matches!(position, Position::Request(_)) => {
                 [SECOND, self.window()].into_iter().chain(between).collect()
             }
-            LeaderRestart | QuorumRestart | Injection::MemberRestart | FullRestart => {
+            LeaderRestart | QuorumRestart | FullRestart => {
                 let may_end_early = !self.conditions.fenced && self.job < self.window() * 3;
                 let between = between.into_iter().filter(|size| may_end_early && *size < self.job);
                 [MILLI, SECOND, self.window(), self.window() * 3]

@@ -293,8 +293,13 @@ impl<'a> LimitSearch<'a> {
     ///
     /// If the fault could not be injected, or a run was stopped early.
     pub fn violation(&self, hazard: Hazard) -> Result<Option<Witness>, NotTested> {
-        let mut witnesses = self.trials(hazard)?.into_iter().map(|trial| self.attempt(&trial));
-        let witness = witnesses.find_map(Result::transpose).transpose()?;
+        // A trial without a result matters only if no other finds a violation.
+        let mut failure = None;
+        let mut attempts = self.trials(hazard)?.into_iter().map(|trial| self.attempt(&trial));
+        let witness = attempts.find_map(|it| it.map_err(|why| failure.get_or_insert(why)).ok()?);
+        if let Some(why) = failure.filter(|_| witness.is_none()) {
+            return Err(why);
+        }
         if hazard == Hazard::Partition && !self.planner.conditions.fenced {
             return witness.map_or_else(
                 || self.overtaken_write(),

@@ -10,9 +10,10 @@ use locklab_scenarios::questions::{Harm, MIN_PEERS, Question};
 use locklab_scenarios::scenario::{ClientSettings, Scenario, at, crash, pause};
 use locklab_scenarios::story::span;
 use locklab_sim::fault::{
-    ClockJump, ClockRate, Crash, Cut, DiskLoss, FaultDuration, FaultSpec, Partition, StrikeTime,
-    Target, Targets,
+    ClockJump, ClockRate, Crash, Cut, DiskLoss, FaultDuration, FaultSpec, Partition, SlowLinks,
+    StrikeTime, Target, Targets,
 };
+use locklab_sim::network::Delay;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::time::Duration;
@@ -49,6 +50,7 @@ pub(super) enum Injection {
     HolderLoss,
     HolderCut,
     HolderDeaf,
+    HeldGrant,
     OvertakenWrite,
     PausedWrite,
     LeaderSplit,
@@ -75,7 +77,7 @@ impl Injection {
 }
 
 /// The name and description of each injection. `{}` stands for its size.
-const INJECTIONS: [(Injection, &str, &str); 22] = [
+const INJECTIONS: [(Injection, &str, &str); 23] = [
     (Injection::Nothing, "calm", "runs without any fault"),
     (Injection::Pause, "pause", "the holder pauses for {}"),
     (
@@ -85,6 +87,7 @@ const INJECTIONS: [(Injection, &str, &str); 22] = [
     ),
     (Injection::HolderLoss, "holderloss", "the holder's machine fails"),
     (Injection::HolderCut, "cut", "the holder is cut off from the servers for {}"),
+    (Injection::HeldGrant, "held", "the network holds back the grant for {}"),
     (Injection::HolderDeaf, "deaf", "a one-way partition drops replies to the holder for {}"),
     (
         Injection::OvertakenWrite,
@@ -252,7 +255,7 @@ impl Trial {
             Nothing => Question::NoFault,
             Pause | PausedWrite => Question::HolderPauses,
             HolderLoss => Question::HolderCrashes,
-            HolderCut | HolderDeaf | OvertakenWrite => Question::HolderPartitioned,
+            HolderCut | HolderDeaf | HeldGrant | OvertakenWrite => Question::HolderPartitioned,
             LeaderSplit | MinoritySplit | ServerCut | SplitBrain => Question::ServersPartitioned,
             LeaderRestart | QuorumRestart | MemberRestart | FullRestart => Question::ServerRestarts,
             LeaderLoss | SlowElection | ServerLoss | UnreplicatedLoss => Question::ServerLost,
@@ -430,6 +433,17 @@ impl Trial {
             Injection::HolderLoss => loss(holder),
             Injection::HolderCut => cut(holder, Target::Servers, lasting),
             Injection::HolderDeaf | Injection::OvertakenWrite => self.deafen_holder(),
+            Injection::HeldGrant => {
+                let (from, to, by) =
+                    (Target::Servers.into(), holder.into(), Delay::Constant(self.size));
+                SlowLinks {
+                    from,
+                    to,
+                    by,
+                    lasting: FaultDuration::For(self.conditions.delays().1 * 2),
+                }
+                .into()
+            }
             Injection::LeaderSplit => split(Target::Leader, Target::Followers, lasting),
             Injection::SplitBrain => {
                 let split = split(Target::Leader, Target::Followers, FaultDuration::UntilHeal);

@@ -72,6 +72,8 @@ pub(in crate::world) struct End {
     pub(super) keep_alive: Option<KeepAlive>,
     /// The generation of its keep-alive timer.
     pub(super) probe_timer: u64,
+    /// Whether a probe waits at its paused peer.
+    pub(super) has_waiting_probe: bool,
 }
 
 impl End {

@@ -95,12 +95,17 @@ impl World {
         }
     }
 
-    /// Handles a keep-alive timer. A paused peer answers no probe, as if its machine were frozen.
+    /// Handles a keep-alive timer. A paused peer answers only when it resumes, as if its machine were frozen.
     pub(in crate::world) fn probe(&mut self, id: EndId, timer: u64) {
         let end = &self.connections[id];
         let is_current = end.state == State::Open && end.probe_timer == timer;
         let Some(keep_alive) = end.keep_alive.filter(|_| is_current) else { return };
-        let (heard, (_, to)) = (end.last_heard, self.connections.slots(id));
+        let (_, to) = self.connections.slots(id);
+        let is_paused = !self.nodes[to].faults.paused.is_empty();
+        if std::mem::replace(&mut self.connections[id].has_waiting_probe, false) && !is_paused {
+            self.ask_for_acknowledgement(id);
+        }
+        let heard = self.connections[id].last_heard;
         let silence = self.now.since(heard);
         if silence < keep_alive.idle {
             return self.schedule_probe(id, heard);
@@ -110,10 +115,11 @@ impl World {
             return self.reset(id);
         }
         self.queue.push(self.after(keep_alive.interval), Next::Probe { end: id, timer });
-        if self.nodes[to].faults.paused.is_empty() {
-            self.ask_for_acknowledgement(id);
-        } else {
+        if is_paused {
+            self.connections[id].has_waiting_probe = true;
             self.faults.record_hit_on_all(&self.nodes[to].faults.paused);
+        } else {
+            self.ask_for_acknowledgement(id);
         }
         if self.observer.is_tracing() && self.connections[id].last_heard > heard {
             self.trace_keep_alive(id);
