@@ -82,7 +82,7 @@ fn two_phase_commit_excludes_over_a_crash() {
     assert_eq!(report.outcomes.len(), 5, "mutual exclusion is watched, and a fence");
     assert!(verdicts(&report).iter().all(|(_, length)| *length == 0));
     assert!(report.landmarks.iter().all(|landmark| landmark.found), "{:?}", report.landmarks);
-    assert_eq!(report.unique, 302_105);
+    assert_eq!(report.unique, 639_280);
 }
 
 /// Two coordinators, of which one dies while the participant is in doubt, and each client asks
@@ -101,7 +101,7 @@ fn a_second_coordinator_gives_away_nothing_that_is_in_doubt() {
     ));
     assert_eq!(report.outcomes.len(), 5, "mutual exclusion is watched, and a fence");
     assert!(verdicts(&report).iter().all(|(_, length)| *length == 0));
-    assert_eq!(report.unique, 173_375);
+    assert_eq!(report.unique, 287_409);
 }
 
 /// Incident: an answer to its dead life, taken for one to the request that the client makes now,
@@ -122,7 +122,7 @@ fn three_clients_of_ttl_lose_no_update_behind_a_fence() {
     let report = report(&configuration);
     let broken: Vec<_> = verdicts(&report).into_iter().filter(|(_, length)| *length > 0).collect();
     assert_eq!(broken, [("mutual-exclusion", 7)]);
-    assert_eq!(report.unique, 535_636);
+    assert_eq!(report.unique, 543_871);
 }
 
 /// Once all have voted yes, nobody decides at all without the coordinator, and nobody was told.
@@ -138,7 +138,7 @@ fn two_phase_commit_blocks_when_its_coordinator_dies() {
     assert_eq!(story.last().map(|step| step.kind.to_string()).as_deref(), Some("s1 crashes"));
     let sent = story.iter().flat_map(|step| &step.sent);
     assert!(!sent.into_iter().any(|(_, message)| message.contains("Decide")), "{story:?}");
-    assert_eq!(report.unique, 100_004);
+    assert_eq!(report.unique, 84_888);
 }
 
 #[test]
@@ -146,7 +146,7 @@ fn two_clients_of_two_phase_commit_never_hold_at_once() {
     let configuration = locks::two_phase::models::two_phase(TwoPhaseSize::default());
     let report = report(&configuration);
     assert!(verdicts(&report).iter().all(|(_, length)| *length == 0));
-    all_see(&configuration, &configuration.watch, 130_760);
+    all_see(&configuration, &configuration.watch, 159_622);
 }
 
 /// Figure 3 of the paper, as far as it goes in a term or two.

@@ -32,7 +32,8 @@ impl Participant {
         self.reconsider_queue(fx);
     }
 
-    /// Releases a lock for its owner. While the request is in doubt, the release is ignored.
+    /// Releases a lock for its owner. While the request is in doubt, the release waits for the
+    /// commit: a client that has abandoned its request does not repeat it.
     pub(in crate::two_phase) fn release(
         &mut self,
         from: NodeId,
@@ -40,7 +41,9 @@ impl Participant {
         lock: LockId,
         fx: &mut Fx,
     ) {
-        if self.ledger.prepared().any(|(_, prepared)| prepared.preparation.request == request) {
+        let in_doubt = self.ledger.prepared().find(|(_, it)| it.preparation.request == request);
+        if let Some((attempt, _)) = in_doubt {
+            self.early_releases.insert((attempt, lock));
             return;
         }
         let freed = self.owned_by(request, lock);

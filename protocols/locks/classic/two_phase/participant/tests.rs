@@ -114,3 +114,28 @@ fn a_floor_forgets_only_the_ended_attempts_of_its_coordinator() {
     ledger.apply(prepare(raised(5, of(1, 1))));
     assert!(ledger.is_over(of(1, 2)), "a floor does not sink");
 }
+
+#[test]
+fn a_release_that_overtakes_the_commit_frees_the_lock_with_it() {
+    let wanted = preparation(1, 1, 5);
+    let (lock, request) = (LockId(1), wanted.request);
+    let (mut participant, _) = prepares(ConflictPolicy::Wait, &[wanted, preparation(2, 2, 6)]);
+    participant.release(request.owner.client.into(), request, lock, &mut Fx::default());
+    assert_eq!(participant.ledger.prepared().count(), 1, "it may not abort alone");
+
+    let mut aborted = participant.clone();
+    aborted.abort(attempt(1), &mut Fx::default());
+    assert!(aborted.early_releases.is_empty());
+
+    let mut fx = Fx::default();
+    participant.commit(attempt(1), [(lock, locklab_contract::id::Token(1))].into(), &mut fx);
+    assert_eq!(participant.ledger.owner(lock), None);
+    assert_eq!(
+        words(&fx),
+        [
+            "to c1: Release of L1 of c1#1: done",
+            "to s1: Vote yes on T2: L1 with token 2",
+            "to s1: Acknowledge T1"
+        ]
+    );
+}

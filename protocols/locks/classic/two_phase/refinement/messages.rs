@@ -60,6 +60,14 @@ fn input(
     {
         return Some(prepare(&prepared.preparation));
     }
+    // So is a release that has waited for the commit.
+    if let Some(ServerChange::Participant(LedgerChange::Free(freed))) = part.change
+        && *freed == lock
+        && let Some(hold) = part.before.ledger.holds().get(freed)
+        && step.before.as_participant()?.early_releases.contains(&(hold.attempt, lock))
+    {
+        return Some(Message { kind: "release", attempt: attempt_number(hold.attempt), ..NONE });
+    }
     match step.input {
         Input::Started(life) if part.is_first => {
             let first = |it: AttemptId| attempt_number(AttemptId { life: *life, number: 0, ..it });

@@ -111,6 +111,8 @@ fn a_late_grant_is_deleted_unless_it_was_lost_or_predates_a_restart() {
     let mut lost = Harness::holding();
     assert_eq!(lost.fires(Timer::Validity(LOCK, 1, 0)), ["Lost { lock: LockId(1) }"]);
     assert_eq!(lost.receives(1, TAKEN), NOTHING, "the lease is left to expire");
+    let again = RedisAnswer::Taken { token: Some(Token(6)) };
+    assert_eq!(lost.receives(1, again), deletion, "a copy has set the key again");
     assert_eq!(lost.receives(2, TAKEN), ["DEL L1 if it is c1#2"], "another request");
 
     let mut restarted = Harness::new();
