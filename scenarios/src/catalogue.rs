@@ -2,6 +2,7 @@
 
 pub(crate) mod cluster;
 pub mod guests;
+pub(crate) mod orders;
 
 use crate::registry::Registry;
 use crate::scenario::upgrade::current_name;
@@ -133,6 +134,7 @@ pub(crate) fn exceptions() -> Vec<(String, &'static str)> {
 pub fn find(name: &str) -> Result<Scenario, UsageError> {
     if !contains(name) {
         return cluster::find_variant(name)
+            .or_else(|| orders::find(name))
             .ok_or_else(|| unknown("scenario", name, names()).into());
     }
     let found = parse(&|other| other == current_name(name)).pop();

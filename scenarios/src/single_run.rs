@@ -83,7 +83,9 @@ impl Scenario {
 }
 
 fn is_built_in(scenario: &Scenario) -> bool {
-    catalogue::contains(&scenario.name) || catalogue::cluster::contains(&scenario.name)
+    catalogue::contains(&scenario.name)
+        || catalogue::cluster::contains(&scenario.name)
+        || catalogue::orders::contains(&scenario.name)
 }
 
 /// Returns true if a scenario is the user's, and so is meant to apply to the lock in full.

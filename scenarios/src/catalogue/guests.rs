@@ -4,7 +4,7 @@
 //! has the necessary capabilities runs it as a *guest*. A guest must keep its promises, but the
 //! scenario need not exercise them.
 
-use super::{GENERAL, cluster, current_name, files};
+use super::{GENERAL, cluster, current_name, files, orders};
 use crate::registry::{RegisteredLock, Registry};
 use crate::scenario::{KnownLocks, Scenario};
 use locklab_contract::family::InvalidSetting;
@@ -18,7 +18,8 @@ pub const MAX_COMPARED: usize = 8;
 
 /// Returns the catalogue for these locks, with guests. The fault tests, `compare` and the gate all
 /// select their scenarios here. One in the directory of a family gets guests only if it lists one of
-/// the locks, except that a user's cluster runs those of Raft.
+/// the locks, except that a user's cluster runs those of Raft. Up to [`MAX_COMPARED`] locks also run
+/// with their durations in the other order.
 pub fn catalogue_for(locks: &Registry) -> Vec<Scenario> {
     let is_relevant = |scenario: &Scenario| {
         is_general(scenario)
@@ -53,6 +54,9 @@ pub fn catalogue_for(locks: &Registry) -> Vec<Scenario> {
         }
         all.push(scenario);
         all.extend(variants.into_values());
+    }
+    if locks.entries().len() <= MAX_COMPARED {
+        all.extend(orders::of_locks(locks.entries().iter().filter(|lock| is_simulated(lock))));
     }
     all
 }
