@@ -39,6 +39,7 @@ fn conditions<P: Protocol, T: Timing<P>>() -> [Condition<P, T>; Guarantee::ALL.l
         holds::<P, T, 9>,
         holds::<P, T, 10>,
         holds::<P, T, 11>,
+        holds::<P, T, 12>,
     ]
 }
 

@@ -189,6 +189,7 @@ fn keeps(assumption: Assumption, scenario: &Scenario) -> Result<(), Breach> {
             share(scenario, 0, |percents| percents.0, "are lost")?;
             none(scenario, |fault| fault.kind.harm().loses)
         }
+        Assumption::LosslessLinks => lossless_links(scenario),
         Assumption::UsualLossAtMostPercent(most) => {
             share(scenario, most, |percents| percents.0, "are lost")
         }
@@ -223,6 +224,14 @@ fn keeps(assumption: Assumption, scenario: &Scenario) -> Result<(), Breach> {
 fn server_pause(most: Duration, scenario: &Scenario) -> Result<(), Breach> {
     let busy = scenario.sync_time.max(scenario.service_time.longest());
     within(most, standstill(scenario, NodeKind::Servers).max(busy), "a server may pause for")
+}
+
+fn lossless_links(scenario: &Scenario) -> Result<(), Breach> {
+    share(scenario, 0, |percents| percents.0, "are lost")?;
+    none(scenario, |fault| {
+        let harm = fault.kind.harm();
+        harm.cuts || harm.loses && harm.kills.is_none()
+    })
 }
 
 fn no_operator(scenario: &Scenario, act: OperatorAct) -> Result<(), Breach> {

@@ -140,7 +140,7 @@ pub fn shrink(
     };
     let before = FailureSize { decisions, ..size(entry, scenario, &first) };
     let must_be_promised = promised(lock.as_ref(), scenario).contains(&guarantee);
-    let is_safety = !matches!(guarantee, Guarantee::Progress | Guarantee::DeadlockFree);
+    let is_safety = !guarantee.is_liveness() && guarantee != Guarantee::DeadlockFree;
     let mut due =
         violated_at(&first, guarantee).filter(|_| is_safety && first.steps > STEPS_PER_RUN);
     loop {

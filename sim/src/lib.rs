@@ -50,6 +50,7 @@ pub mod survey;
 mod target;
 pub mod trace;
 pub mod updates;
+mod waste;
 mod world;
 
 pub use after_pause::AfterPause;

@@ -19,7 +19,7 @@ use locklab_contract::id::{ClientId, LockId, NodeId, ServerId};
 use locklab_contract::stable_hash::StableHasher;
 use locklab_contract::time::Time;
 use locklab_core::spec::linearizable::Budget;
-use locklab_core::spec::{Goals, MonitorSettings, Monitors, Verdict};
+use locklab_core::spec::{Goals, MonitorSettings, Monitors, Verdict, WasteAllowance};
 use std::collections::{BTreeMap, VecDeque};
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
@@ -159,6 +159,14 @@ impl Observer {
     #[must_use]
     pub fn without_history(mut self) -> Self {
         self.monitors = self.monitors.without_history();
+        self
+    }
+
+    /// Enables the check of `never-wasted`, if the lock has an allowance.
+    pub(crate) fn with_waste_allowance(mut self, allowance: Option<WasteAllowance>) -> Self {
+        if let Some(allowance) = allowance {
+            self.monitors = self.monitors.with_waste_allowance(allowance);
+        }
         self
     }
 

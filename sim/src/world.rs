@@ -126,12 +126,14 @@ impl World {
         let ids: Vec<NodeId> = servers.chain(clients).chain([NodeId::Storage]).collect();
         let nodes: Vec<NodeState> = ids.iter().map(|id| NodeState::new(*id, seed)).collect();
         let deadlines = (!plan.faults.is_empty()).then(|| Deadlines::of(&*system, nodes.len()));
+        let allowance = crate::waste::allowance(&system.promises(), system.servers(), &plan);
         Self {
             deadlines: deadlines.flatten(),
             links: Links::new(&plan.network, &ids),
             faults: Engine::new(plan.clone(), nodes.len(), seed),
             stations: serve::stations(&plan, &ids, seed),
-            observer: Observer::new(system.semantics(), &plan, trace),
+            observer: Observer::new(system.semantics(), &plan, trace)
+                .with_waste_allowance(allowance),
             end: Time::ZERO + plan.heal_at + plan.settle,
             plan,
             seed,

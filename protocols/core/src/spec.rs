@@ -19,6 +19,7 @@
 //! The remaining guarantees cover fencing tokens
 //! ([`TokenOrder`](locklab_contract::contract::Guarantee::TokenOrder)), liveness
 //! ([`Progress`](locklab_contract::contract::Guarantee::Progress),
+//! [`NeverWasted`](locklab_contract::contract::Guarantee::NeverWasted),
 //! [`DeadlockFree`](locklab_contract::contract::Guarantee::DeadlockFree)) and the history as a whole
 //! ([`Linearizable`](locklab_contract::contract::Guarantee::Linearizable); see [`linearizable`]).
 //!
@@ -55,6 +56,7 @@ mod monitor;
 mod monitors;
 mod mutual_exclusion;
 mod nested_reads;
+mod never_wasted;
 mod no_double_run;
 mod no_lost_update;
 mod owner_served;
@@ -71,5 +73,6 @@ pub use goal::Goals;
 #[doc(inline)]
 pub use monitor::MonitorSettings;
 pub use monitors::Monitors;
+pub use never_wasted::WasteAllowance;
 pub use no_double_run::JobCounts;
 pub use verdict::{Verdict, ViolationCause};

@@ -34,7 +34,8 @@ pub fn may_be_client(target: &Target) -> bool {
 
 /// Gives the true reason why the guarantees about the servers' state were not exercised.
 pub(crate) fn explain_unobservable(outcome: &mut RunOutcome) {
-    for guarantee in [Guarantee::GrantExclusion, Guarantee::LeaseKept, Guarantee::Agreement] {
+    use Guarantee::{Agreement, GrantExclusion, LeaseKept, NeverWasted};
+    for guarantee in [GrantExclusion, LeaseKept, Agreement, NeverWasted] {
         if let Some(Verdict::NotExercised { reason }) = outcome.verdicts.get_mut(&guarantee) {
             "Locklab cannot see inside real servers".clone_into(reason);
         }

@@ -15,6 +15,7 @@
 //! | `agreement` | the lock has several servers that must agree |
 //! | `progress` | clients keep requesting the lock after faults are healed |
 //! | `lease-kept` | always |
+//! | `never-wasted` | there are no faults, and the network neither loses nor duplicates messages |
 //!
 //! A leader that may keep the lock for the whole run counts as a single client. So does the holder
 //! in a user's scenario that expects `progress` to be violated: the lock may never change hands.
@@ -97,6 +98,7 @@ fn is_unpredicted(lock: &str, scenario: &str) -> bool {
     };
     is_changed && is_built_in()
         || questions::contains(scenario)
+        || catalogue::orders::contains(name)
         || catalogue::guests::is_guest(lock, scenario)
 }
 
@@ -126,6 +128,12 @@ fn can_be_tried(guarantee: Guarantee, lock: &dyn AnyLock, scenario: &Scenario) -
         Guarantee::Agreement => lock.servers() > 1,
         Guarantee::Progress => scenario.workload.sections.is_none(),
         Guarantee::LeaseKept => true,
+        Guarantee::NeverWasted => {
+            let is_reliable = [Assumption::NoLoss, Assumption::NoDuplication]
+                .into_iter()
+                .all(|it| promise::satisfies(it, scenario));
+            scenario.faults.is_empty() && is_reliable
+        }
     }
 }
 

@@ -16,6 +16,11 @@ pub trait Promises {
     /// Removes all promises of a guarantee.
     #[must_use]
     fn without(self, guarantee: Guarantee) -> Self;
+
+    /// Also promises `never-wasted` wherever these promise progress at a declared pace and `more`
+    /// holds. It needs neither short critical sections nor a long progress bound.
+    #[must_use]
+    fn and_never_wasted(self, more: &[Assumption]) -> Self;
 }
 
 impl Promises for Vec<Promise> {
@@ -28,9 +33,45 @@ impl Promises for Vec<Promise> {
         self.retain(|promise| promise.guarantee != guarantee);
         self
     }
+
+    fn and_never_wasted(mut self, more: &[Assumption]) -> Self {
+        let without_fairness = |assumption: &Assumption| match *assumption {
+            TimeFor(pace) => Some(TimeForQuestions(pace.repeat)),
+            HoldAtMost(_) | ReadsAtMostPercent(_) | StorageComesBack => None,
+            other => Some(other),
+        };
+        let is_paced = |it: &&Promise| it.assumes.iter().any(|one| matches!(one, TimeFor(_)));
+        let mut all = Vec::from_iter(self.iter().filter(is_paced).map(|progress| {
+            let mut assumes = Vec::from_iter(progress.assumes.iter().filter_map(without_fairness));
+            assumes.extend(more);
+            assumes.sort_unstable();
+            assumes.dedup();
+            assumes
+        }));
+        all.sort_by_key(Vec::len);
+        let first = self.len();
+        for assumes in all {
+            let covers = |known: &Promise| known.assumes.iter().all(|it| assumes.contains(it));
+            if !self[first..].iter().any(covers) {
+                self.push(Promise { guarantee: Guarantee::NeverWasted, assumes });
+            }
+        }
+        self
+    }
 }
 
 impl Pace {
+    /// Returns the pace of a lock with these promises when no lease has to expire: the declared one
+    /// with the shortest recovery, or else the assumed one. `None` if it promises no liveness.
+    pub fn of(promises: &[Promise]) -> Option<Self> {
+        let declared = promises.iter().flat_map(|it| &it.assumes).filter_map(|it| match it {
+            TimeFor(pace) => Some(*pace),
+            _ => None,
+        });
+        let is_live = || promises.iter().any(|promise| promise.guarantee.is_liveness());
+        declared.min().or_else(|| is_live().then(|| Self::assumed(GRACE)))
+    }
+
     /// Returns the pace that is assumed of a lock that declares none, given its recovery time.
     pub fn assumed(recovery: Duration) -> Self {
         Self {
@@ -56,12 +97,12 @@ impl Assumption {
 }
 
 impl Promise {
-    /// Returns true for the default promise of progress.
+    /// Returns true for a default promise of liveness that depends on the lease.
     pub fn has_assumed_pace(&self) -> bool {
         self.assumes.iter().any(|it| matches!(it, TimeForUndeclaredPace { .. }))
     }
 
-    /// Fits the default promise of progress to a lease, and to the sum of all the lock's timeouts.
+    /// Fits a default promise of liveness to a lease, and to the sum of all the lock's timeouts.
     pub fn fit_to(&mut self, lease: Duration, timeouts: Duration) {
         let quick = (lease / 50).min(Duration::from_millis(20));
         // A new leader restarts the lease, and a late request can be granted once more.
@@ -75,7 +116,9 @@ impl Promise {
         ];
         let kinds = fitted.each_ref().map(std::mem::discriminant);
         self.assumes.retain(|known| !kinds.contains(&std::mem::discriminant(known)));
-        self.assumes.extend(fitted);
+        // The last two are about the progress bound, and the first three about the network.
+        let needed = if self.guarantee == Guarantee::Progress { fitted.len() } else { 3 };
+        self.assumes.extend(&fitted[..needed]);
     }
 }
 
@@ -91,6 +134,21 @@ const RECOVERY: [Assumption; 12] = [
     NoSessionEnded,
     OneLockAtATime,
     ReadsAtMostPercent(0),
+    ClientsAtMost(3),
+    TimeForUndeclaredPace { recovery: None },
+];
+
+/// The assumptions under which even a lock that never repeats a release wastes no time.
+const NO_WASTE: [Assumption; 11] = [
+    ServersStayUp,
+    LosslessLinks,
+    NoDuplication,
+    ServiceTimeAtMost(Duration::from_millis(1)),
+    ClocksJumpAtMost(Duration::ZERO),
+    ClockRateWithinPercent(0),
+    NoLockDeleted,
+    NoSessionEnded,
+    OneLockAtATime,
     ClientsAtMost(3),
     TimeForUndeclaredPace { recovery: None },
 ];
@@ -130,11 +188,13 @@ pub(super) fn of<P: Protocol>(lock: &P) -> Vec<Promise> {
         ]);
     }
     if !semantics.keeps_until_released && lock.servers() > 0 {
-        let mut recovery = promise(Guarantee::Progress, &RECOVERY);
-        if let Some(lease) = lock.configured_lease() {
-            recovery.fit_to(lease, lease);
+        let no_waste = Promise::of(Guarantee::NeverWasted, NO_WASTE);
+        for mut liveness in [promise(Guarantee::Progress, &RECOVERY), no_waste] {
+            if let Some(lease) = lock.configured_lease() {
+                liveness.fit_to(lease, lease);
+            }
+            promises.push(liveness);
         }
-        promises.push(recovery);
     }
     promises
 }

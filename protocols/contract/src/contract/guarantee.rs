@@ -36,11 +36,14 @@ pub enum Guarantee {
     Linearizable,
     /// A one-time action, such as a scheduled job or a payment, never runs twice.
     NoDoubleRun,
+    /// Liveness: except for a handover, the servers record no owner that is running but does not
+    /// hold the lock, and leave no lock free while a request is queued.
+    NeverWasted,
 }
 
 impl Guarantee {
-    /// All guarantees, in the order of reports: servers, holders, data, service, history, jobs.
-    pub const ALL: [Self; 12] = [
+    /// All guarantees, in the order of reports: servers, holders, data, service, history, jobs, waste.
+    pub const ALL: [Self; 13] = [
         Self::GrantExclusion,
         Self::MutualExclusion,
         Self::TokenOrder,
@@ -53,5 +56,11 @@ impl Guarantee {
         Self::Agreement,
         Self::Linearizable,
         Self::NoDoubleRun,
+        Self::NeverWasted,
     ];
+
+    /// Returns true if a violation is a missed deadline.
+    pub const fn is_liveness(self) -> bool {
+        matches!(self, Self::Progress | Self::NeverWasted)
+    }
 }

@@ -114,7 +114,7 @@ pub enum Assumption {
     /// The progress bound is long enough for a lock with this pace.
     TimeFor(Pace),
     /// The progress bound is long enough for a lock that declares no pace, and clients keep
-    /// requesting every lock. Only the default promise of progress assumes this.
+    /// requesting every lock. Only the default promises of liveness assume this.
     TimeForUndeclaredPace {
         /// The recovery time that follows from the lock's lease. Without a known lease, no scenario
         /// satisfies the assumption.
@@ -130,6 +130,8 @@ pub enum Assumption {
     NoSessionEnded,
     /// No operator deletes a lock that is held.
     NoLockDeleted,
+    /// No link loses a message or is cut. Unlike with [`NoLoss`](Self::NoLoss), nodes may crash.
+    LosslessLinks,
 }
 
 /// How quickly a lock is freed and handed over. Together with the workload and the network, it
@@ -218,6 +220,7 @@ impl fmt::Display for Assumption {
             }
             Self::NoSessionEnded => f.write_str("no operator terminates a session"),
             Self::NoLockDeleted => f.write_str("no operator deletes a lock"),
+            Self::LosslessLinks => f.write_str("no link drops a message"),
         }
     }
 }

@@ -107,6 +107,8 @@ pub trait Protocol: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static {
     /// - If it is fenced, its tokens increase, and no update of fenced data is lost.
     /// - If it has a lease, a dead owner's lock passes on once the faults have healed. This needs a
     ///   setting named `lease`, or [`configured_lease`](Self::configured_lease).
+    /// - If it has such a lease, it is never wasted, provided that no message is lost or duplicated
+    ///   and no server crashes.
     ///
     /// These assume that synced writes survive a crash or, if the servers have no disk, that they
     /// do not crash.

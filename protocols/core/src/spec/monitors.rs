@@ -3,6 +3,7 @@
 use super::linearizable::Budget;
 use super::linearizable_monitor::Linearizable;
 use super::monitor::{Monitor, MonitorSettings, Watches};
+use super::never_wasted::{NeverWasted, WasteAllowance};
 use super::no_double_run::{JobCounts, NoDoubleRun};
 use super::run_state::RunState;
 use super::verdict::Verdict;
@@ -107,6 +108,7 @@ monitors! {
     Agreement: agreement,
     Linearizable: linearizable_monitor,
     NoDoubleRun: no_double_run,
+    NeverWasted: never_wasted,
 }
 
 impl Monitors {
@@ -135,6 +137,14 @@ impl Monitors {
     #[must_use]
     pub fn with_permanent_partition(mut self, stays_partitioned: bool) -> Self {
         self.run.stays_partitioned = stays_partitioned;
+        self
+    }
+
+    /// Sets how long the lock may be wasted, without which `never-wasted` is not exercised. Call
+    /// this before the first observation.
+    #[must_use]
+    pub fn with_waste_allowance(mut self, allowance: WasteAllowance) -> Self {
+        self.never_wasted = Some(NeverWasted::within(allowance));
         self
     }
 

@@ -345,7 +345,9 @@ impl Protocol for Dlm {
                 promise.guarantee != Guarantee::TokenOrder && !promise.assumes.iter().any(is_fence)
             });
         }
-        promises
+        // Readers that both convert can block a lock that neither uses.
+        let without_readers = (!self.convdeadlk).then_some(Assumption::ReadsAtMostPercent(0));
+        promises.and_never_wasted(without_readers.as_slice())
     }
 
     fn is_call_timeout(&self, timer: &DlmTimer) -> bool {

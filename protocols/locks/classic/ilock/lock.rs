@@ -234,6 +234,7 @@ impl Protocol for ILock {
             },
             Promise::progress(pace, &[&one_cluster, &served]),
         ]
+        .and_never_wasted(&[])
     }
 
     fn semantics(&self) -> Semantics {

@@ -103,6 +103,10 @@ impl Protocol for RicartAgrawala {
         Vec::new()
     }
 
+    fn unfinished_work(&self, _: Servers<'_, Self>, peers: &[&Peer]) -> Option<String> {
+        peers.iter().find_map(|peer| peer.unfinished_work(peers))
+    }
+
     fn promises(&self) -> Vec<Promise> {
         let disks = Assumption::ClientDisksKeepSyncedWrites;
         let data = Assumption::StorageKeepsWrites;
@@ -135,6 +139,7 @@ impl Protocol for RicartAgrawala {
             Promise::of(Guarantee::Linearizable, [disks]),
             Promise::of(Guarantee::Progress, served),
         ]
+        .and_never_wasted(&[])
     }
 
     fn semantics(&self) -> Semantics {

@@ -54,6 +54,21 @@ impl Peer {
         }
     }
 
+    /// Describes an agreement that it should have by now, given that no message is in flight. Only
+    /// a peer with an earlier request may withhold one.
+    pub(super) fn unfinished_work(&self, peers: &[&Self]) -> Option<String> {
+        let me = self.me.client;
+        self.requests.iter().find_map(|(lock, mine)| {
+            let is_earlier = |peer: &Self| {
+                let theirs = peer.requests.get(lock);
+                theirs.is_some_and(|it| (it.timestamp, peer.me.client) < (mine.timestamp, me))
+            };
+            let mut missing = peers.iter().filter(|peer| mine.missing.contains(&peer.me.client));
+            let other = missing.find(|peer| !is_earlier(peer))?.me.client;
+            Some(format!("{me} waits for {other}, which has no earlier request for {lock}"))
+        })
+    }
+
     fn others(&self) -> impl Iterator<Item = ClientId> + use<> {
         let me = self.me.client;
         (0..self.clients).map(ClientId::at).filter(move |other| *other != me)

@@ -1,6 +1,6 @@
 //! The client: it retries an acquire until it is granted, and a release until it is acknowledged.
 
-use super::{TicketMessage, TicketRequest};
+use super::{TicketMessage, TicketRequest, TicketServer};
 use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
@@ -68,6 +68,21 @@ impl TicketClient {
         if let Some((request, phase)) = self.requests.get(&lock) {
             Self::ask(*request, *phase, fx);
         }
+    }
+
+    /// Describes a request that should have moved on, given that no message is in flight.
+    pub(super) fn unfinished_work(&self, server: &TicketServer) -> Option<String> {
+        let me = self.me;
+        let mut owned = server.lines().0.keys().filter(|lock| server.owner(**lock) == Some(me));
+        let is_held = |lock| matches!(self.requests.get(lock), Some((_, Phase::Held)));
+        if let Some(lock) = owned.find(|lock| !is_held(*lock)) {
+            return Some(format!("the server keeps {lock} for {me}, which does not hold it"));
+        }
+        let (lock, _) = self.requests.iter().find(|(lock, (request, phase))| {
+            let mut line = server.lines().0.get(lock).into_iter().flat_map(|it| &it.tickets);
+            *phase == Phase::Returning || !line.any(|ticket| ticket.request == *request)
+        })?;
+        Some(format!("the server has not handled the request of {me} about {lock}"))
     }
 
     fn served(&mut self, request: TicketRequest, token: Token, fx: &mut Effects<Self>) {

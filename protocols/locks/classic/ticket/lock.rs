@@ -128,6 +128,11 @@ impl Protocol for TicketLock {
         servers.live().filter_map(|(_, server)| server.owner(lock)).collect()
     }
 
+    fn unfinished_work(&self, all: Servers<'_, Self>, clients: &[&TicketClient]) -> Option<String> {
+        let server = all.get(ServerId(1))?;
+        clients.iter().find_map(|client| client.unfinished_work(server))
+    }
+
     fn promises(&self) -> Vec<Promise> {
         // A release, and the answer to the next in line.
         let pace = Pace {
@@ -175,4 +180,5 @@ pub(crate) fn promises_at(pace: Pace, others: &[Assumption]) -> Vec<Promise> {
         Promise::of(Guarantee::Linearizable, [disks]),
         Promise::progress(pace, &[&served, others]),
     ]
+    .and_never_wasted(&[])
 }

@@ -1,7 +1,7 @@
 //! The settings of the family, and the promises that follow from them.
 
 use super::message::TwoPhaseRequest;
-use locklab_contract::contract::{Assumption, Fencing, Guarantee, Pace, Promise, Span};
+use locklab_contract::contract::{Assumption, Fencing, Guarantee, Pace, Promise, Promises, Span};
 use locklab_contract::id::{LockId, ServerId};
 use locklab_contract::margin::{Margin, percent};
 use locklab_contract::text::{duration, optional_duration};
@@ -282,7 +282,8 @@ impl TwoPhaseSettings {
         if self.conflict.has_timeouts() {
             promises.extend(self.progress(lease));
         }
-        promises
+        // A client releases an abandoned grant once, and a participant keeps that only in memory.
+        promises.and_never_wasted(&[Assumption::LosslessLinks, Assumption::ServersStayUp])
     }
 
     /// Promises progress in two cases: if owners can crash or be partitioned and there is time for

@@ -8,7 +8,7 @@ use super::{
 };
 use locklab_contract::contract::specification::Specification;
 use locklab_contract::contract::{
-    AgreementResult, Facts, Mode, Promise, Protocol, Role, Semantics, Servers, Side,
+    AgreementResult, Facts, Mode, Promise, Promises as _, Protocol, Role, Semantics, Servers, Side,
 };
 use locklab_contract::id::{ClientId, LockId, Owner, ServerId};
 
@@ -87,7 +87,12 @@ impl Protocol for Raft {
     }
 
     fn promises(&self) -> Vec<Promise> {
-        self.settings.promises(self.servers)
+        let promises = self.settings.promises(self.servers);
+        // A lock delay keeps a lock free on purpose, and a blocking query can sleep through a release.
+        match self.settings.lock_delay.is_zero() && !self.settings.blocking_queries {
+            true => promises.and_never_wasted(&[]),
+            false => promises,
+        }
     }
 
     fn agreement(

@@ -539,7 +539,9 @@ impl Protocol for DatabaseLock {
     }
 
     fn promises(&self) -> Vec<Promise> {
-        self.all_promises()
+        // A blocked client does not notice that its request is gone.
+        use Assumption::{LosslessLinks, NoReset, ServersStayUp};
+        self.all_promises().and_never_wasted(&[LosslessLinks, NoReset, ServersStayUp])
     }
 
     /// A row lock's token stands for its transaction, whose end fails reads and writes alike.

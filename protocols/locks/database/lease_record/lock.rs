@@ -508,7 +508,7 @@ impl Protocol for RecordLock {
         if self.read_lag.is_zero() && self.release_on_cancel && expires {
             promises.push(Promise { guarantee: Guarantee::Progress, assumes: served });
         }
-        promises
+        promises.and_never_wasted(&[Assumption::LosslessLinks, Assumption::ServersStayUp])
     }
 
     fn semantics(&self) -> Semantics {

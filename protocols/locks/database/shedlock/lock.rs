@@ -320,7 +320,15 @@ impl Protocol for ShedLock {
         } else {
             promises.push(self.single_run());
         }
-        promises.into_iter().map(Promise::unless_deleted).collect()
+        // A statement that times out can still lock the row, and nothing unlocks it.
+        let answered = [
+            Assumption::LosslessLinks,
+            Assumption::ServersStayUp,
+            Assumption::ClientPauseAtMost(timeout / 8),
+            Assumption::ServerPauseAtMost(timeout / 8),
+            Assumption::DelayAtMost(timeout / 8),
+        ];
+        promises.and_never_wasted(&answered).into_iter().map(Promise::unless_deleted).collect()
     }
 
     fn semantics(&self) -> Semantics {

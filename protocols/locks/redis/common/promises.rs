@@ -1,7 +1,7 @@
 //! The promises that follow from the settings of a lock on Redis-like servers.
 
 use super::{RedisSettings, SyncPolicy};
-use locklab_contract::contract::{Assumption, Clock, Fencing, Guarantee, Pace, Promise};
+use locklab_contract::contract::{Assumption, Clock, Fencing, Guarantee, Pace, Promise, Promises};
 use std::time::Duration;
 
 /// The number of clients that may poll for one lock and still all get it soon enough.
@@ -215,6 +215,27 @@ impl RedisSettings {
         }
         promises.push(within(more, Duration::ZERO, &undisturbed));
         promises
+    }
+
+    /// Adds the promise that the lock is never wasted, if a client deletes the keys that it abandons.
+    /// It sends each such deletion once.
+    pub(crate) fn and_never_wasted(&self, promises: Vec<Promise>) -> Vec<Promise> {
+        // An acquire can then time out with its request in flight, even without a fault.
+        if !self.deletes_orphans && self.reply_timeout.is_none() {
+            return promises;
+        }
+        let mut assumes = vec![Assumption::LosslessLinks, Assumption::ServersStayUp];
+        let brief = self.reply_timeout.map_or(self.validity(), |it| it.min(self.validity())) / 10;
+        // A driver does not read a late grant, and only a token tells a new grant from a lost one.
+        if self.reply_timeout.is_some() || !self.has_token() {
+            assumes.extend([
+                Assumption::NoDuplication,
+                Assumption::ClientPauseAtMost(brief),
+                Assumption::ServerPauseAtMost(brief),
+                Assumption::DelayAtMost(brief),
+            ]);
+        }
+        promises.and_never_wasted(&assumes)
     }
 
     /// Returns how long an acquire waits for its first reply, at least.

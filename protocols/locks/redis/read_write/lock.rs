@@ -188,7 +188,7 @@ impl Protocol for ReadWrite {
             }
         }
         let narrowed = promises.into_iter().map(|promise| self.settings.unless_holds_leak(promise));
-        narrowed.map(Promise::unless_deleted).collect()
+        self.settings.and_never_wasted(narrowed.map(Promise::unless_deleted).collect())
     }
 
     fn configured_lease(&self) -> Option<Duration> {

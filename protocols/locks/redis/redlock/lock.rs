@@ -366,7 +366,7 @@ impl Protocol for Redlock {
         promises.extend(progress);
         promises.extend(settings.mutual_exclusion(&self.memory()));
         promises.extend(settings.unfenced_updates(&self.memory()));
-        promises.into_iter().map(Promise::unless_deleted).collect()
+        settings.and_never_wasted(promises.into_iter().map(Promise::unless_deleted).collect())
     }
 
     fn configured_lease(&self) -> Option<Duration> {

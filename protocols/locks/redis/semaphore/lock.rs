@@ -145,7 +145,7 @@ impl Protocol for Semaphore {
                 *percent = 0;
             }
         }
-        promises
+        self.settings.and_never_wasted(promises)
     }
 
     fn semantics(&self) -> Semantics {

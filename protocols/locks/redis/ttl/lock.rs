@@ -22,6 +22,7 @@ pub mod naive;
 pub mod plain;
 pub(crate) mod refinement;
 pub mod silent;
+mod unfinished;
 pub mod watchdog;
 
 pub use client::TtlClient;
@@ -212,7 +213,7 @@ impl Protocol for Ttl {
             Policy::WatchdogSilent => silent::promises(&self.settings),
         };
         let narrowed = promises.into_iter().map(|promise| self.settings.unless_holds_leak(promise));
-        narrowed.map(Promise::unless_deleted).collect()
+        self.settings.and_never_wasted(narrowed.map(Promise::unless_deleted).collect())
     }
 
     fn specification(&self) -> Option<Specification> {
@@ -232,6 +233,10 @@ impl Protocol for Ttl {
             renews,
             ..Semantics::default()
         }
+    }
+
+    fn unfinished_work(&self, all: Servers<'_, Self>, clients: &[&TtlClient]) -> Option<String> {
+        unfinished::work(self, all, clients)
     }
 
     fn is_call_timeout(&self, timer: &RedisClientTimer) -> bool {

@@ -67,6 +67,10 @@ impl WatchdogClient {
         Self { plain, own_deadline, watches: BTreeMap::new(), needs_reply }
     }
 
+    pub(super) fn plain(&self) -> &PlainClient {
+        &self.plain
+    }
+
     pub(crate) fn plain_mut(&mut self) -> &mut PlainClient {
         &mut self.plain
     }

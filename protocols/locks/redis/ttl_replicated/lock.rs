@@ -344,7 +344,7 @@ impl Protocol for TtlReplicated {
         }
         promises.extend(progress.into_iter().filter(|_| !self.settings.never_expires));
         let narrowed = promises.into_iter().map(|promise| self.settings.unless_holds_leak(promise));
-        narrowed.map(Promise::unless_deleted).collect()
+        self.settings.and_never_wasted(narrowed.map(Promise::unless_deleted).collect())
     }
 
     fn configured_lease(&self) -> Option<Duration> {

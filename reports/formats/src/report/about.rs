@@ -357,6 +357,7 @@ impl From<&Assumption> for ReportAssumption {
             }
             Assumption::NoPartition => ("no-partition", None),
             Assumption::NoReset => ("no-reset", None),
+            Assumption::LosslessLinks => ("lossless-links", None),
             Assumption::NoLoss => ("no-loss", None),
             Assumption::UsualLossAtMostPercent(most) => {
                 ("usual-loss-at-most-percent", Some(u64::from(*most)))

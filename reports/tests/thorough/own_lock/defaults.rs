@@ -47,7 +47,7 @@ fn a_lease_must_pass_on_but_may_expire_lazily() {
 fn a_promise_is_added_or_dropped_in_a_line() {
     let defaults = Lease { lease: Duration::from_secs(1), quirk: SOUND }.default_promises();
     let added = Promise::of(Guarantee::LeaseKept, []);
-    let edited = defaults.clone().without(Guarantee::Progress).and(added.clone());
+    let edited = defaults.clone().without(Guarantee::NeverWasted).and(added.clone());
     assert_eq!(edited, [&defaults[..defaults.len() - 1], &[added]].concat());
 }
 

@@ -103,6 +103,7 @@ impl Draw {
             | Assumption::OneLockAtATime
             | Assumption::NoPartition
             | Assumption::NoReset
+            | Assumption::LosslessLinks
             | Assumption::NoLoss
             | Assumption::NoDuplication
             | Assumption::StorageKeepsWrites

@@ -114,6 +114,15 @@ const NO_DOUBLE_RUN: About = About {
     heading: "no-\ndouble-\nrun",
 };
 
+const NEVER_WASTED: About = About {
+    name: "never-wasted",
+    sentence: "except for a handover, a lock is not kept for a running client that does not hold \
+         it, and is not free while a request is queued (liveness)",
+    shared: "applies to each owner; a lock with any owner is not free",
+    letter: 'W',
+    heading: "never-\nwasted",
+};
+
 impl Guarantee {
     const fn description(self) -> About {
         match self {
@@ -129,6 +138,7 @@ impl Guarantee {
             Self::Agreement => AGREEMENT,
             Self::Linearizable => LINEARIZABLE,
             Self::NoDoubleRun => NO_DOUBLE_RUN,
+            Self::NeverWasted => NEVER_WASTED,
         }
     }
 

@@ -13,6 +13,13 @@ fn monitors() -> Monitors {
         semantics: Semantics { renews: true, ..Semantics::default() },
         progress_bound: Duration::from_secs(5),
     })
+    .with_waste_allowance(WasteAllowance {
+        handover: Duration::from_secs(1),
+        recovery: Duration::ZERO,
+        fault_delay: Duration::ZERO,
+        queues: true,
+        among_peers: false,
+    })
 }
 
 fn watch(history: &History) -> Monitors {
@@ -63,6 +70,7 @@ fn breaks() -> Vec<(Guarantee, History)> {
             start().takes(1, 1, None).at(2).lost(1, 1).at(3).takes(2, 1, None).at(4).acquires(3, 1),
         ),
         (Guarantee::NoDoubleRun, start().due(1, 7).runs(1, 7).runs(2, 7)),
+        (Guarantee::NeverWasted, start().owners(1, [1]).at(9000).owners(1, [])),
     ]
 }
 

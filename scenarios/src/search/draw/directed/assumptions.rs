@@ -80,7 +80,7 @@ fn adapt(scenario: &mut Scenario, assumption: Assumption) {
             network.delay = Delay::Uniform(most / 40, most / 4);
             scenario.group_commit = false;
         }
-        Assumption::NoLoss => network.loss_percent = 0,
+        Assumption::NoLoss | Assumption::LosslessLinks => network.loss_percent = 0,
         Assumption::UsualLossAtMostPercent(most) => network.loss_percent = most,
         Assumption::NoDuplication => network.duplicate_percent = 0,
         Assumption::FencingAtLeast(least) => scenario.fencing = least,

@@ -116,7 +116,7 @@ impl Draw {
     ) -> Option<Promise> {
         let tests_progress = self.rng.percent(40);
         let is_progress = |promise: &Promise| promise.guarantee == Guarantee::Progress;
-        promises.retain(|promise| tests_progress || !is_progress(promise));
+        promises.retain(|promise| tests_progress || !promise.guarantee.is_liveness());
         if scenario.workload.sections.is_some() {
             for promise in promises.iter_mut().filter(|promise| is_progress(promise)) {
                 promise.assumes.retain(|assumption| !finite_work::waives(*assumption));

@@ -16,7 +16,7 @@ use crate::any_lock::AnyLock;
 use crate::registry::RegisteredLock;
 use crate::scenario::Scenario;
 use episodes::{Episodes, Subject};
-use locklab_contract::contract::{Assumption, Guarantee, Promise};
+use locklab_contract::contract::{Assumption, Promise};
 use locklab_contract::family::Description;
 use locklab_contract::text::parse_duration;
 use locklab_sim::Recording;
@@ -135,7 +135,8 @@ impl Draw {
         let allows_progress = self.rng.percent(30);
         promises.retain(|promise| {
             !promise.assumes.contains(&Assumption::NoPartition)
-                && (allows_progress || promise.guarantee != Guarantee::Progress)
+                && !promise.assumes.contains(&Assumption::LosslessLinks)
+                && (allows_progress || !promise.guarantee.is_liveness())
         });
         (!promises.is_empty()).then_some(promises)
     }
