@@ -51,6 +51,7 @@ mod target;
 pub mod tcp;
 pub mod trace;
 pub mod updates;
+mod waste;
 mod world;
 
 pub use after_pause::AfterPause;

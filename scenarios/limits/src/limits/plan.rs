@@ -445,10 +445,10 @@ impl Planner {
             LeaderRestart | QuorumRestart | FullRestart => {
                 let may_end_early = !self.conditions.fenced && self.job < self.window() * 3;
                 let between = between.into_iter().filter(|size| may_end_early && *size < self.job);
-                [MILLI, SECOND, self.window(), self.window() * 3]
-                    .into_iter()
-                    .chain(between)
-                    .collect()
+                // After a long outage, a client can sleep through the restart.
+                let is_aimed = (injection, position) == (FullRestart, Position::OldestLease);
+                let long = is_aimed.then(|| self.window() * 3);
+                [MILLI, SECOND, self.window()].into_iter().chain(long).chain(between).collect()
             }
             LeaderLoss | SlowElection | ServerLoss | UnreplicatedLoss | SplitBrain => {
                 vec![self.window()]
