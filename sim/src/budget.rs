@@ -18,8 +18,12 @@ const MAX_EVENTS_PER_NODE_AT_ONCE: u64 = 1_000;
 /// This many events at one instant are always allowed.
 const EVENTS_ALWAYS_ALLOWED: u64 = 10_000;
 
-/// The minimum number of events between two memory measurements.
+/// The usual number of events between two memory measurements of a small run.
 const CHECK_INTERVAL: u64 = 1 << 14;
+
+/// The minimum number of events between two measurements. This many pending messages and timers
+/// also cause one.
+const MIN_INTERVAL: u64 = 1 << 10;
 
 /// The minimum number of bytes that can be measured in the time of one event. A large run is
 /// measured less often, so that events take most of its time, but often enough that its memory
@@ -133,7 +137,7 @@ impl Budget {
             events: 0,
             at_once: 0,
             next_look: 1,
-            most_waiting: CHECK_INTERVAL,
+            most_waiting: MIN_INTERVAL,
             last_look: (0, 0),
         }
     }
@@ -169,12 +173,15 @@ impl Budget {
     /// exceed, if any.
     pub(crate) fn look(&mut self, bytes: u64, waiting: usize) -> Option<EarlyEnd> {
         let (then, before) = std::mem::replace(&mut self.last_look, (self.events, bytes));
+        let events = self.events - then;
         // In a storm of large messages, look again before the same growth would reach the limit.
-        let growth = bytes.saturating_sub(before) / (self.events - then).max(1);
+        let growth = bytes.saturating_sub(before) / events.max(1);
         let room = self.max_memory.saturating_mul(MIB).saturating_sub(bytes);
-        let affordable = (room / growth.max(1)).min(bytes / COUNTED_IN_AN_EVENT);
-        self.next_look = self.events + CHECK_INTERVAL + affordable;
-        self.most_waiting = CHECK_INTERVAL.max(2 * waiting as u64);
+        let usual = CHECK_INTERVAL + bytes / COUNTED_IN_AN_EVENT;
+        // The first look sees the initial state, and no growth.
+        let interval = if then == 0 { usual } else { usual.min(room / growth.max(1)) };
+        self.next_look = self.events + interval.max(MIN_INTERVAL);
+        self.most_waiting = MIN_INTERVAL.max(2 * waiting as u64);
         (bytes / MIB >= self.max_memory).then_some(EarlyEnd::Memory(self.max_memory))
     }
 }

@@ -133,8 +133,8 @@ impl<'a> OutcomeTable<'a> {
     pub(crate) fn legend(&self) -> String {
         let mut text = match self.searches {
             Some(_) => format!(
-                "A fault with {PARTITION_MARK} may coincide with partitions, which drop messages but \
-                 reset no connection. A stall is the longest extra wait found for any client, under light load."
+                "A fault with {PARTITION_MARK} may coincide with partitions, after which connections \
+                 deliver their messages late. A stall is the longest extra wait found for any client, under light load."
             ),
             None => {
                 "This report has no searches, so worse results are possible; run `compare` again."

@@ -147,6 +147,13 @@ impl Case {
         scenario.heal_at(millis(heal_at)).progress_within(millis(settle)).settle(millis(settle + 1))
     }
 
+    /// Returns true if it has a partition in which a connection can hold back a write.
+    pub(super) fn cuts_off_storage(&self) -> bool {
+        self.steps
+            .iter()
+            .any(|it| it.shape.action.is_partition() && it.shape.involves(Group::Storage))
+    }
+
     /// Returns it with a job that takes this long in true time, although the holder's clock drifts.
     pub(super) fn with_job_of(&self, true_ms: u64) -> Self {
         let own = self.steps.iter().filter(|step| step.shape.nodes == [Group::Holder]);

@@ -205,6 +205,7 @@ impl Trial {
         }
         let has_lost = || self.events.iter().any(|event| event.trigger == Trigger::Lost);
         let can_be_overtaken = self.case.question == Question::WriteDelayed
+            || self.case.cuts_off_storage()
             || subject.frees_lost_lock && has_lost()
             || self.has_abrupt_handover();
         promises(Guarantee::MutualExclusion)

@@ -5,6 +5,7 @@
 mod async_locks;
 mod budget;
 mod builtin;
+mod connections;
 #[cfg(unix)]
 mod declarations;
 mod field_reports;

@@ -2,7 +2,8 @@
 //! guarantee as held.
 
 use locklab_contract::application::Workload;
-use locklab_contract::contract::{Guarantee, Trigger};
+use locklab_contract::contract::Trigger;
+use locklab_contract::prelude::*;
 use locklab_contract::time::Time;
 use locklab_core::spec::Verdict;
 use locklab_protocols::locks::dlm::Dlm;
@@ -12,7 +13,6 @@ use locklab_sim::network::{Delay, Link, Network};
 use locklab_sim::outcome::RunOutcome;
 use locklab_sim::{Plan, Recording, run};
 use std::sync::Arc;
-use std::time::Duration;
 
 const SECOND: Duration = Duration::from_secs(1);
 const DAY: Duration = Duration::from_secs(24 * 3_600);
@@ -115,4 +115,54 @@ fn startup_messages_can_exceed_the_memory_limit_before_the_first_event() {
     let outcome = run(&lock, &plan, 1, Recording::Nothing);
     assert!(reason(&outcome).starts_with("the memory limit of 16 MiB"), "{outcome:?}");
     assert!(outcome.steps < 100 && outcome.end == Time::ZERO, "{outcome:?}");
+}
+
+/// A server that sends itself ever more messages, each with a hundred maps of one entry.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+struct Storm;
+
+type Rows = Vec<BTreeMap<u64, [u64; 2]>>;
+
+impl Node for Storm {
+    type Message = Rows;
+    type Timer = Never;
+    type Disk = ();
+
+    fn step(&mut self, _: InputOf<Self>, fx: &mut Effects<Self>) {
+        for _ in 0..2 {
+            fx.send(ServerId(1), vec![BTreeMap::from([(1, [1, 1])]); 100]);
+        }
+    }
+}
+
+impl Protocol for Storm {
+    type Message = Rows;
+    type Server = Self;
+    type Client = Self;
+
+    fn name(&self) -> &'static str {
+        "storm"
+    }
+
+    fn server(&self, _: ServerId, (): &()) -> Self {
+        Self
+    }
+
+    fn client(&self, _: ClientId, (): &()) -> Self {
+        Self
+    }
+
+    fn owners(&self, _: Servers<'_, Self>, _: LockId) -> Vec<Owner> {
+        Vec::new()
+    }
+}
+
+#[test]
+fn a_storm_of_large_messages_stops_near_the_memory_limit() {
+    let plan = Plan { clients: 0, max_memory: 64, ..Plan::default() };
+    let outcome = run(&Storm, &plan, 1, Recording::Nothing);
+    assert!(reason(&outcome).starts_with("the memory limit of 64 MiB"));
+    // Each step adds a message, and each map allocates a node with room for eleven entries.
+    let allocated = outcome.steps * 100 * 11 * 24;
+    assert!((32 << 20..96 << 20).contains(&allocated), "{} MiB", allocated >> 20);
 }

@@ -228,11 +228,14 @@ fn mutual_exclusion_is_no_reason_for_safe_if_the_lock_passes_on_at_once() {
 }
 
 #[test]
-fn a_lock_that_its_holder_frees_on_a_loss_is_not_safe_where_it_is_lost() {
-    // This handover takes 200 ms, and no write is overtaken.
-    let round_trip = Some(Duration::from_millis(100));
-    let setup =
-        Setup::new(Scenario::default(), &Overrides { round_trip, ..Overrides::default() }.into());
-    let unfenced = |lock| words(search_in(&setup, &built_in(&[lock]), ServersPartitioned, 8))[0];
-    assert_eq!([unfenced("raft"), unfenced("ttl-watchdog")], ["none found", "safe"]);
+fn a_write_that_a_partition_holds_back_is_lost_with_every_reference_lock() {
+    for lock in ["ttl", "two-phase", "raft"] {
+        let cell = words(search(&built_in(&[lock]), HolderPartitioned));
+        assert_eq!(cell, ["lost update", "safe"], "{lock}");
+    }
+}
+
+#[test]
+fn raft_lets_the_lease_of_a_partitioned_holder_run_out() {
+    assert_eq!(words(search(&built_in(&["raft"]), ServersPartitioned)), ["safe", "safe"]);
 }

@@ -132,6 +132,7 @@ fn takes(path: &str, member: &Member) -> String {
         "LockDistribution" | "LockOrder" => words(WORKLOAD, &member.of),
         "Option<Purpose>" => words("protocols/contract/src/application/purpose.rs", "Purpose"),
         "Fencing" => words("protocols/contract/src/contract/fencing.rs", "Fencing"),
+        "Transport" => words(NETWORK, "Transport"),
         "AfterPause" => words("sim/src/after_pause.rs", "AfterPause"),
         "DiskLoss" => words("sim/src/fault/does.rs", "DiskLoss"),
         "Option<Call>" => words("sim/src/fault/kinds/cancel.rs", "Call"),

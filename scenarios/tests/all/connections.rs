@@ -1,0 +1,67 @@
+//! Which links are connections, and what that changes.
+
+use locklab_contract::contract::Guarantee;
+use locklab_scenarios::promise::promised;
+use locklab_scenarios::registry::Registry;
+use locklab_scenarios::scenario::Scenario;
+use locklab_sim::Recording;
+use locklab_sim::network::Transport;
+
+fn parse(text: &str) -> Scenario {
+    Scenario::from_toml("some.toml", text).expect("it is valid")
+}
+
+/// Returns the number of ten runs that violate a guarantee, on each of the three transports.
+fn violations(lock: &str, guarantee: Guarantee, text: &str) -> [usize; 3] {
+    ["native", "connections", "datagrams"].map(|transport| {
+        let scenario = parse(&format!("name = 'some'\nnetwork.transport = '{transport}'\n{text}"));
+        let lock = Registry::builtin().build(lock, &scenario).expect("a built-in lock");
+        let runs = (1..=10).map(|seed| lock.run(&scenario, seed, Recording::Nothing));
+        runs.filter(|run| run.verdicts[&guarantee].is_broken()).count()
+    })
+}
+
+#[test]
+fn the_storage_gets_a_write_after_the_partition() {
+    let text = "fencing = 'none'
+        heal_at = '40s'
+        [[fault]]
+        when = { event = 'checked' }
+        cut = { from = 'subject', to = ['servers', 'storage'], for = '15s' }";
+    assert_eq!(violations("ttl", Guarantee::NoLostUpdate, text), [10, 10, 0]);
+}
+
+/// The first renewal is due 10 s into a lease of 30 s. TCP tries it again 12.6 s and 25.4 s later.
+#[test]
+fn a_product_backs_off_for_longer_than_the_partition() {
+    let text = "lock.timeouts = 'product'
+        heal_at = '60s'
+        workload.hold = '50s'
+        [[fault]]
+        when = { event = 'granted', after = '9900ms' }
+        cut = { from = 'subject', to = 'servers', for = '13200ms' }";
+    assert_eq!(violations("redisson", Guarantee::MutualExclusion, text), [10, 10, 0]);
+}
+
+#[test]
+fn a_bound_on_delays_excludes_a_partition_only_on_connections() {
+    let is_promised = |transport| {
+        let scenario = parse(&format!(
+            "name = 'some'
+            network.transport = '{transport}'
+            fault = [{{ when = '2s', cut = {{ from = 'client 1', to = 'servers', for = '5s' }} }}]"
+        ));
+        let lock = Registry::builtin().build("raft", &scenario).expect("a built-in lock");
+        promised(&*lock, &scenario).contains(&Guarantee::LeaseKept)
+    };
+    assert_eq!(["native", "connections", "datagrams"].map(is_promised), [true, false, true]);
+}
+
+#[test]
+fn a_file_without_a_transport_keeps_the_network_that_it_was_written_for() {
+    let transport = |text: &str| parse(text).network.transport;
+    let saved = parse("name = 'some'").to_toml();
+    assert_eq!(transport(&saved), Transport::Native);
+    assert_eq!(transport(&saved.replace("transport = \"native\"\n", "")), Transport::Datagrams);
+    assert_eq!(transport("name = 'some'\nnetwork.duplicate_percent = 5"), Transport::Datagrams);
+}
