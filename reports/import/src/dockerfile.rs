@@ -131,6 +131,7 @@ pub(super) fn read(
     draft: &mut Draft,
 ) -> Result<Image, Error> {
     let text = request.inline.clone().map_or_else(|| super::read(&request.file), Ok)?;
+    draft.files.push(request.file.clone());
     let text = super::heredocs::without_inputs(&text);
 
     let dockerfile = parse_dockerfile::parse(&text)

@@ -44,6 +44,12 @@ pub(super) struct Draft {
     pub(super) root: PathBuf,
     /// The names of the files that it comes from.
     pub(super) sources: Vec<String>,
+    /// Every Compose file, Dockerfile and Procfile that was read.
+    pub(super) files: Vec<PathBuf>,
+    /// The entries of `secrets`.
+    pub(super) secrets: Vec<(String, toml::Table)>,
+    /// That of all builds.
+    pub(super) script: Option<String>,
     /// The project's `.env`.
     pub(super) variables: Option<PathBuf>,
     pub(super) references: References,
@@ -226,13 +232,16 @@ impl Draft {
             self.servers.iter().map(|server| format!("  {},\n", server.render(&self.references))),
         );
         text += "]\n";
-        if let Some(script) = super::build::script(&self.builds, &self.root) {
+        if let Some(script) = &self.script {
             text += "# `build` runs on this machine, outside the simulation. Review it before the first test.\n";
-            text += &self.line("build", &self.references.shown(&script).into());
+            text += &self.line("build", &script.as_str().into());
             text += "build_env = []\n";
         }
         let variables = self.variables.as_ref().map(|it| self.shown(it).into());
         text += &self.line("variables", &variables.unwrap_or(Value::Array(Vec::new())));
+        for (name, entry) in &self.secrets {
+            text += &self.line(&format!("secrets.{name}"), &entry.clone().into());
+        }
         let shared = self.shared();
         if !self.workers.is_empty() {
             text += &self.context(&shared, &Program::default());

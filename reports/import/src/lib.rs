@@ -12,6 +12,7 @@ mod dropped;
 mod error;
 mod files;
 mod heredocs;
+mod literals;
 mod loader;
 mod mounts;
 mod procfile;
@@ -182,6 +183,9 @@ fn draft(argument: &Path) -> Result<Draft, Error> {
     if draft.workers.is_empty() {
         draft.note("No service runs code of this project. Add a `[[worker]]` with its `command`.");
     }
+    let script = build::script(&draft.builds, &draft.root);
+    draft.script = script.map(|it| draft.references.shown(&it));
+    draft.hide_literals();
     Ok(draft)
 }
 
@@ -207,8 +211,7 @@ pub struct Translation {
 pub fn translate(argument: &Path) -> Result<Translation, ImportError> {
     let draft = draft(argument)?;
     let text = draft.render();
-    let public =
-        String::from_iter(draft.sources.iter().flat_map(|it| read_unchecked(&draft.root.join(it))));
+    let public = String::from_iter(draft.files.iter().flat_map(|it| read_unchecked(it)));
     draft.references.check(&text, &public)?;
     let Draft { sources, servers, workers, notes, .. } = draft;
     Ok(Translation { text, sources, servers: servers.len(), workers: workers.len(), notes })

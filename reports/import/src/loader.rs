@@ -80,6 +80,7 @@ impl<'a> Loader<'a> {
         if self.files_read > MAX_FILES {
             return Err(Error::TooManyFiles.in_file(file));
         }
+        self.draft.files.push(file.to_owned());
         let mut all = documents(file)?;
         for it in &mut all {
             super::canonical::document(&mut it.value, directory, scope, self.draft)

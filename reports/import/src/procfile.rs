@@ -23,6 +23,7 @@ const PORT: &str = "5000";
 
 pub(super) fn translate(file: &Path, draft: &mut Draft) -> Result<(), Error> {
     draft.sources.push(draft.shown(file));
+    draft.files.push(file.to_owned());
     let dotenv = draft.env_file(&draft.root.join(".env"));
     let mut variables = Variables::new();
     dotenv.iter().try_for_each(|it| env_file::read(it, false, &|_| None, &mut variables))?;

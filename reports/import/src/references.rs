@@ -52,6 +52,16 @@ impl References {
         format!("{MARK}{number}{MARK}")
     }
 
+    pub(super) fn has_variable(&self, name: &str) -> bool {
+        self.0.iter().any(|(origin, _)| match origin {
+            Origin::Variable(own, _)
+            | Origin::Unset(own)
+            | Origin::Password(own, _)
+            | Origin::Word(own, ..) => own == name,
+            Origin::File(_) => false,
+        })
+    }
+
     /// Replaces each placeholder for whose origin and value there is a replacement.
     pub(super) fn replace(
         &self,

@@ -5,12 +5,14 @@
 //! secrets belong to the process, as its output does.
 
 mod commands;
+mod literal;
 mod options;
 mod recognition;
 mod spellings;
 #[cfg(test)]
 mod tests;
 
+pub use literal::{Literal, literals};
 pub use options::{MissingOption, restore_option, restore_options, saved_option};
 pub use recognition::secret_parts;
 

@@ -1,5 +1,8 @@
-/* The entry point: `shim PATH ARGV...` loads the program at PATH as `execve` would. Loading it here
- * instead of preloading a library covers static programs and the dynamic linker too. */
+/* The entry point: `shim PATH ARGC` loads the program at PATH as `execve` would. Loading it here
+ * instead of preloading a library covers static programs and the dynamic linker too.
+ *
+ * The program's arguments are the first ARGC strings of the shim's environment. They may hold
+ * passwords, and every user can read the arguments of a process, but not its environment. */
 #include "shim.h"
 
 #include <elf.h>
@@ -140,7 +143,12 @@ _Noreturn void start_guest(u64 *stack) {
     u64 signal_mask = ask_host(&start, NULL);
 
     char *path = (char *)stack[1];
-    u64 *first = stack + 2, *last = stack + stack[0] + 2;
+    size_t count = 0;
+    for (char *digit = (char *)stack[2]; *digit; digit++) count = count * 10 + (*digit - '0');
+    /* The null pointer that ends the shim's arguments moves behind the program's. */
+    u64 *first = stack + 3, *last = first + count + 1;
+    for (size_t index = 0; index < count; index++) first[index] = first[index + 1];
+    first[count] = 0;
     while (*last++) {}
     size_t vector_offset = last - first;
     while (*last != AT_NULL) last += 2;
@@ -165,7 +173,7 @@ _Noreturn void start_guest(u64 *stack) {
         }
 
     u64 *top = arguments - 1;
-    *top = stack[0] - 1 + (copy + room - arguments);
+    *top = count + (copy + room - arguments);
     if ((u64)top % 16) {
         for (u64 *word = top; word < copy + room + words; word++) word[-1] = word[0];
         top--;

@@ -51,16 +51,24 @@ long fork_process(void) {
     return child;
 }
 
-/* Executes the shim again, with the path of the program before its arguments. */
-long exec_program(char *path, char **arguments, char **environment) {
+static size_t count_of(char **strings) {
     size_t count = 0;
-    while (arguments && arguments[count]) count++;
-    size_t size = (count + 2) * sizeof(char *);
+    while (strings && strings[count]) count++;
+    return count;
+}
+
+/* Executes the shim again, with the program's arguments before its environment. */
+long exec_program(char *path, char **arguments, char **environment) {
+    size_t count = count_of(arguments), variables = count_of(environment);
+    char number[] = "0000000";
+    for (size_t rest = count, at = sizeof number - 1; at--; rest /= 10) number[at] += rest % 10;
+    size_t size = (count + variables + 1) * sizeof(char *);
     long list = sys(mmap, 0, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (list <= 0) return -ENOMEM;
-    *(char **)list = path;
-    memcpy((char **)list + 1, arguments, count * sizeof(char *));
-    long error = sys(execveat, SHIM_FD, "", list, environment, AT_EMPTY_PATH);
+    memcpy((char **)list, arguments, count * sizeof(char *));
+    memcpy((char **)list + count, environment, variables * sizeof(char *));
+    char *own[] = {path, number, NULL};
+    long error = sys(execveat, SHIM_FD, "", own, list, AT_EMPTY_PATH);
     sys(munmap, list, size);
     return error;
 }

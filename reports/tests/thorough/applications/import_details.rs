@@ -1,9 +1,9 @@
 //! What `--new` makes of split variables, sidecars, build stages and the conventions of Procfiles.
 
-use super::Project;
 use super::compose::run_workers;
 use super::generated_builds::calls;
 use super::projects::{app, project};
+use super::{Project, is_installed};
 use serde_json::json;
 
 const BUILT: (&str, &str) = ("compose.yaml", "services: {a: {build: .}}");
@@ -119,4 +119,34 @@ fn a_console_is_no_worker() {
 fn a_note_tells_the_commands_of_one_tool_apart() {
     let dockerfile = "FROM maven\nRUN mvn package\nRUN mvn flyway:migrate\nCMD a";
     imported(&[BUILT, ("Dockerfile", dockerfile)], &["that run `mvn flyway:migrate`."]);
+}
+
+#[test]
+fn a_password_that_a_compose_file_spells_out_stays_in_that_file() {
+    let compose = r#"services:
+      cache: {image: redis, command: redis-server --requirepass Canary1}
+      proxy: {image: nginx, environment: {API_KEY: Canary2}}
+      job:
+        build: .
+        command: [sh, job.sh, --password, pear, Canary1]
+        environment:
+          - CACHE=redis://:Canary1@cache
+          - DB_PASSWORD=${UNSET:-Canary3}
+          - DB=postgres://shop:shop@db/shop
+          - HOOK=http://me:Canary%404@hook"#;
+    let job = r#"[ "$* $CACHE $DB_PASSWORD $DB $HOOK $TOKEN" = \
+        "--password pear New1 redis://:New1@cache New3 postgres://shop:shop@db/shop http://me:New%404@hook New5" ]"#;
+    let dockerfile = "FROM debian\nENV TOKEN=Canary5\nWORKDIR /app\nCOPY . .";
+    let project =
+        project(&[("compose.yaml", compose), ("Dockerfile", dockerfile), ("job.sh", job)]);
+    project.expect("test shop --new", 0, &[]);
+    let text = project.read("shop/app.toml");
+    assert!(["Canary", "pear", ":shop@"].iter().all(|it| !text.contains(it)), "{text}");
+    project.write("shop/compose.yaml", "services: {}");
+    project.test("", 2, &["compose.yaml no longer has a secret at this place"]);
+    project.write("shop/compose.yaml", &compose.replace("Canary", "New"));
+    project.write("shop/Dockerfile", &dockerfile.replace("Canary", "New"));
+    if is_installed("redis") {
+        run_workers(&project, app(&project));
+    }
 }

@@ -74,6 +74,19 @@ fn a_report_keeps_a_name_that_is_also_a_password() {
 }
 
 #[test]
+fn a_report_does_not_show_whether_a_name_is_the_password() {
+    let report = |password: &str| {
+        let mut secrets = Secrets::new();
+        secrets.add("PW", password);
+        secrets.keep_readable("orders");
+        let output = format!("AUTH {password}; bad login: {password}; SELECT 1 FROM orders");
+        let text = format!("orders-1 of orders printed `{}`", secrets.mask(&output));
+        secrets.mask_where(&text, true).into_owned()
+    };
+    assert_eq!(report("orders"), report("x9Kq27fLm0"));
+}
+
+#[test]
 fn a_command_has_secrets_only_where_it_sets_one() {
     let found = |file: &str| {
         let mut secrets = Secrets::new();

@@ -11,7 +11,6 @@ use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::unix::fs::PermissionsExt;
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
@@ -64,8 +63,9 @@ impl Launcher {
         slot: u64,
         ignores_permissions: bool,
     ) -> io::Result<Pid> {
-        let mut real = std::process::Command::new(format!("/proc/self/fd/{SHIM_FD}"));
-        real.arg0(program).arg(program).args(&command.args).current_dir(working_directory);
+        let shim = format!("/proc/self/fd/{SHIM_FD}");
+        let mut real = std::process::Command::new(&shim);
+        real.current_dir(working_directory);
         real.env_clear().envs(DEFAULT_ENVIRONMENT).env("PATH", search_path(command));
         real.envs(&command.env).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         os::set_group(&mut real, GUEST_GROUP);
@@ -73,6 +73,14 @@ impl Launcher {
             os::change_user(&mut real, user, group, ignores_permissions && user != 0);
         }
         os::prepare_guest(&mut real, &self.channel.file, &self.shim, &self.null);
+        // The shim takes the program's arguments from its environment, which other users cannot read.
+        let variables =
+            real.get_envs().filter_map(|(name, value)| Some([name, value?].join("=".as_ref())));
+        let arguments = command.args.iter().map(OsString::from);
+        let strings =
+            Vec::from_iter([program.into()].into_iter().chain(arguments).chain(variables));
+        let count = format!("{:07}", command.args.len() + 1);
+        os::execute(&mut real, &shim, vec![program.into(), count.into()], strings)?;
         self.channel.set(abi::WAKE + slot, 0);
         self.channel.set(SLOT, slot);
         self.channel.set(TURN, 1);

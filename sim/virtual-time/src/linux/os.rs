@@ -2,8 +2,10 @@
 #![allow(unsafe_code, reason = "the standard library has no safe form of these operations")]
 
 use super::abi::{MAX_FDS, NULL_FD, SHARED_FD, SHIM_FD};
+use std::ffi::{CString, OsString};
 use std::fs::File;
 use std::os::fd::{AsRawFd, RawFd};
+use std::os::unix::ffi::OsStringExt;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::sync::atomic::AtomicU64;
@@ -77,6 +79,31 @@ pub(super) fn prepare_guest(command: &mut Command, shared: &File, shim: &File, n
     // SAFETY: the closure runs between fork and exec. It makes only system calls, which are
     // async-signal-safe, and neither allocates nor takes a lock.
     unsafe { command.pre_exec(move || reset_process(descriptors)) };
+}
+
+/// Makes `command` execute `path` once it is prepared, with an environment of any strings in this order.
+pub(super) fn execute(
+    command: &mut Command,
+    path: &str,
+    arguments: Vec<OsString>,
+    environment: Vec<OsString>,
+) -> io::Result<()> {
+    let terminated = |all: Vec<OsString>| {
+        all.into_iter().map(|it| CString::new(it.into_vec())).collect::<Result<Vec<_>, _>>()
+    };
+    let (path, strings) = (CString::new(path)?, [terminated(arguments)?, terminated(environment)?]);
+    let [arguments, environment] = strings
+        .each_ref()
+        .map(|all| Vec::from_iter(all.iter().map(|it| it.as_ptr().expose_provenance()).chain([0])));
+    // SAFETY: as in `prepare_guest`. Both lists end with a null pointer, and the closure owns their strings.
+    unsafe {
+        command.pre_exec(move || {
+            let _owned = &strings;
+            libc::execve(path.as_ptr(), arguments.as_ptr().cast(), environment.as_ptr().cast());
+            Err(io::Error::last_os_error())
+        })
+    };
+    Ok(())
 }
 
 /// Gives `command` this supplementary group and no other. Only root can, and only its guests need one.

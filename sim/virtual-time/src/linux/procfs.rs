@@ -177,10 +177,12 @@ impl Kernel {
         read.unwrap_or_default()
     }
 
-    /// The shim's arguments are the path of the program, and then the program's.
+    /// The shim's second argument counts the program's, with which its environment begins.
     fn command_line(&self, pid: Pid) -> Vec<u8> {
-        let real = self.real_entry(pid, "cmdline");
-        real.splitn(2, |&byte| byte == 0).nth(1).unwrap_or_default().to_vec()
+        let (own, strings) = (self.real_entry(pid, "cmdline"), self.real_entry(pid, "environ"));
+        let count = String::from_utf8_lossy(&own).split('\0').nth(1).and_then(|it| it.parse().ok());
+        let arguments = strings.split_inclusive(|&byte| byte == 0).take(count.unwrap_or(0));
+        arguments.flatten().copied().collect()
     }
 
     fn credentials(&self, pid: Pid) -> String {

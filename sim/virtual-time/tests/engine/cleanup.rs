@@ -92,3 +92,14 @@ fn a_real_user_cannot_enter_a_world_whose_guests_run_as_that_user() {
     outsider.arg(lab.world.host_path("/virtual/file")).uid(NOBODY).gid(NOBODY);
     assert_eq!(outsider.output().unwrap().stdout, b"");
 }
+
+#[test]
+fn other_users_cannot_read_the_arguments_of_a_guest() {
+    need_shell!();
+    let script = "sleep 1000.4711 & cat /proc/$$/cmdline | tr '\\0' ' '; wait";
+    let (mut lab, ..) = lab_with(&shell(script));
+    assert!(lab.text(1.0).contains("-c sleep 1000.4711"));
+    let all = std::fs::read_dir("/proc").unwrap().flatten();
+    let mut lines = all.filter_map(|it| std::fs::read_to_string(it.path().join("cmdline")).ok());
+    assert_eq!(lines.find(|it| it.contains("1000.4711")), None);
+}

@@ -65,7 +65,15 @@ pub(crate) fn run(
 ) -> Result<(), ApplicationError> {
     let Some(Words(words)) = &file.build else { return Ok(()) };
     let (mut command, mut own) = (Command::new(&words[0]), Secrets::new());
-    command.args(&words[1..]).current_dir(directory).stdin(Stdio::null());
+    match &words[1..] {
+        // Other users can read the arguments of a process, but not its variables.
+        [flag, script] if words[0] == "sh" && flag == "-c" && secrets::mask(script) != *script => {
+            command.args(["-c", r#"eval "unset LOCKLAB_BUILD; $LOCKLAB_BUILD""#]);
+            command.env("LOCKLAB_BUILD", script)
+        }
+        arguments => command.args(arguments),
+    };
+    command.current_dir(directory).stdin(Stdio::null());
     let mut withheld = Vec::new();
     for (key, value) in std::env::vars_os() {
         let (name, value) = (key.to_string_lossy(), value.to_string_lossy());

@@ -37,6 +37,8 @@ enum ReferenceError {
     NoWord(NonZeroUsize),
     #[error("the value is not a URL with a password; correct it, or remove this key")]
     NoPassword,
+    #[error("{} no longer has a secret at this place; correct the entry, or pass `--env {name}=VALUE`", file.display())]
+    NoExcerpt { file: PathBuf, name: String },
 }
 
 /// One file of variables, or a list of them.
@@ -75,12 +77,40 @@ enum Part {
     Password,
 }
 
+/// An entry of `secrets`: a part of a line in another file.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Excerpt {
+    file: PathBuf,
+    after: String,
+    /// Which occurrence of `after` precedes it.
+    occurrence: Option<NonZeroUsize>,
+    until: Option<String>,
+}
+
+impl Excerpt {
+    fn read(self, name: &str, directory: &Path) -> Result<String, ReferenceError> {
+        let text = env_file::text_of(&directory.join(&self.file))?;
+        let place =
+            text.match_indices(&self.after).nth(self.occurrence.map_or(0, |it| it.get() - 1));
+        let line = place.and_then(|(at, after)| text[at + after.len()..].lines().next());
+        let value = match &self.until {
+            Some(until) => line.and_then(|it| Some(it.split_once(until)?.0)),
+            None => line,
+        };
+        let value = value.filter(|it| !it.is_empty()).map(str::to_owned);
+        value.ok_or(ReferenceError::NoExcerpt { file: self.file, name: name.to_owned() })
+    }
+}
+
 pub(crate) struct Sources<'a> {
     directory: &'a Path,
     /// Those of `--env`.
     overrides: &'a Variables,
     /// Those of `variables`. Without that key, each file is read alone.
     project: Option<Variables>,
+    /// Those of `secrets`.
+    excerpts: Variables,
 }
 
 impl TryFrom<toml::Value> for EnvFiles {
@@ -110,7 +140,17 @@ impl<'a> Sources<'a> {
         overrides: &'a Variables,
     ) -> Result<Self, Unresolved> {
         overrides.iter().for_each(|(name, value)| _ = secrets::known().add_variable(name, value));
-        let mut sources = Self { directory, overrides, project: None };
+        let mut sources = Self { directory, overrides, project: None, excerpts: Variables::new() };
+        if let Some(table) = document.remove("secrets") {
+            for (name, excerpt) in typed::<BTreeMap<String, Excerpt>>(&table)? {
+                let given = overrides.get(&name).cloned();
+                let value = given.map_or_else(|| excerpt.read(&name, directory), Ok);
+                let span = table.get_ref().get(name.as_str()).unwrap_or(&table).span();
+                let value = value.map_err(|why| Unresolved { span, reason: why.to_string() })?;
+                secrets::known().add(&name, &value);
+                sources.excerpts.insert(name, value);
+            }
+        }
         if let Some(files) = document.get("variables") {
             sources.project = Some(Variables::new());
             let read = sources.read(&typed(files)?, &|_| None);
@@ -152,8 +192,10 @@ impl<'a> Sources<'a> {
         let mut text = match (reference.expand, reference.file) {
             (Some(template), None) => {
                 let own = self.read(&reference.env_file, &|_| None)?;
-                let lookup =
-                    |it: &str| self.overrides.get(it).or(own.get(it)).cloned().or(self.get(it));
+                let lookup = |it: &str| {
+                    let near = self.overrides.get(it).or(self.excerpts.get(it)).or(own.get(it));
+                    near.cloned().or(self.get(it))
+                };
                 let mut unset = Vec::new();
                 let text = env_file::expand(&template, &lookup, &mut unset)?;
                 if let Some(name) = unset.into_iter().next() {
