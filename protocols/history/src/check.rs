@@ -166,6 +166,15 @@ impl RecordedHistory {
             }
             _ => {}
         }
+        if let Some(row) = self.expiries.silent_release.filter(|_| *linearizable == Verdict::Held) {
+            let reason = format!(
+                "{} passed to another client within the lease of {}, who may have released it: \
+                 client-go logs no release, so log your own and describe it with `--event`",
+                self.lock_of(row),
+                self.client_of(row),
+            );
+            *linearizable = Verdict::Unknown { reason };
+        }
         verdicts.splice(1..1, exclusion.map(|it| (Guarantee::MutualExclusion, it)));
         let doubt = match semantics {
             LockSemantics::Unowned if holds.has_foreign_release => {

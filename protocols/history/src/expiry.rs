@@ -6,6 +6,7 @@
 //! expiry concerns mutual exclusion, so its late release is withheld from the checker.
 
 use crate::details::{Detail, Kind, for_each_holder, is_grant, returned, succeeded};
+use crate::messages::Library;
 use crate::overlap::Span;
 use crate::source::{SourceEvent, SourceOperation};
 use locklab_contract::id::{LockId, Token};
@@ -24,6 +25,8 @@ pub(crate) struct Expiries {
     pub(crate) cores: Vec<Span>,
     /// True if a lease of unknown length was assumed to have expired.
     pub(crate) has_guess: bool,
+    /// The last row of the first hold that was assumed to have ended with a release that is not logged.
+    pub(crate) silent_release: Option<usize>,
     /// The first renewal that succeeded after its client's release, with that release.
     pub(crate) renewal_after_release: Option<(usize, usize)>,
 }
@@ -52,6 +55,8 @@ struct Held {
     length: Option<i128>,
     /// The earliest time at which the lease can end, if that is known.
     expiry: Option<i128>,
+    /// True if its client has reported its end since the last confirmation.
+    has_ended: bool,
 }
 
 struct Scan<'a> {
@@ -96,6 +101,7 @@ impl Expiries {
             for (position, index) in rows.iter().enumerate() {
                 scan.row(*index, position == 0);
             }
+            scan.release_silently(i128::MAX);
             let Some(held) = scan.held else { return };
             let confirmed = &operations[held.confirmed];
             // An expiry after the last grant of its lock would change nothing.
@@ -138,6 +144,7 @@ impl Scan<'_> {
                 // A repeated token shows that the hold continues.
                 let held_token = self.held.and_then(|held| held.token);
                 if held_token.is_none() || held_token != token(operation) {
+                    self.release_silently(returned(operation) - 1);
                     self.expire_by(returned(operation), true);
                 }
                 self.grant(index);
@@ -160,6 +167,21 @@ impl Scan<'_> {
         self.held.is_some_and(|held| self.confirmations_until(held, time - 1).len() > 1)
     }
 
+    /// With `ReleaseOnCancel`, client-go releases its lease and logs nothing. So a hold that shows no
+    /// further sign until `time` may have ended before its lease did.
+    fn release_silently(&mut self, time: i128) {
+        let Some(held) = self.held else { return };
+        let [_, (_, next), ..] = *self.confirmations_until(held, time) else { return };
+        if self.details[held.confirmed].library == Some(Library::ClientGo)
+            && !held.has_ended
+            && held.expiry.is_some_and(|expiry| next < expiry)
+        {
+            self.found.silent_release.get_or_insert(held.confirmed);
+            let expiry = Some(returned(&self.operations[held.confirmed]));
+            self.held = Some(Held { expiry, ..held });
+        }
+    }
+
     fn grant(&mut self, index: usize) {
         let first = Held {
             grant: index,
@@ -168,6 +190,7 @@ impl Scan<'_> {
             confirmed: index,
             length: self.terms.default,
             expiry: None,
+            has_ended: false,
         };
         let held = self.held.get_or_insert(first);
         // Without nesting, a second event of a grant shows a restart or a repeated line.
@@ -201,7 +224,7 @@ impl Scan<'_> {
         let Some(held) = &mut self.held else { return };
         let operation = &self.operations[index];
         let detail = &self.details[index];
-        held.confirmed = index;
+        (held.confirmed, held.has_ended) = (index, false);
         held.length = detail.lease.map_or(held.length, |lease| lease.length());
         held.expiry = held.length.map(|length| {
             // An event is logged some time after the server starts the lease.
@@ -218,6 +241,7 @@ impl Scan<'_> {
         self.owed += usize::from(is_first);
         if let Some(held) = &mut self.held {
             held.expiry = Some(held.expiry.map_or(at, |expiry| expiry.min(at)));
+            held.has_ended = true;
         }
     }
 

@@ -161,9 +161,9 @@ fn the_hour_that_repeats_when_summer_time_ends_orders_nothing() {
 fn a_date_without_a_year_may_or_may_not_follow_a_leap_day() {
     let text = |last, first| {
         format!(
-            "[a] I{last} 23:59:50.000000 1 a.go:1] successfully acquired lease x\n\
-             [a] I{last} 23:59:58.000000 1 a.go:1] successfully renewed lease x\n\
-             [b] I{first} 00:00:02.000000 1 a.go:1] successfully acquired lease x\n"
+            "[a] I{last} 23:59:50.000000 1 a.go:1] lock acquired\n\
+             [a] I{last} 23:59:58.000000 1 a.go:1] lock renewed\n\
+             [b] I{first} 00:00:02.000000 1 a.go:1] lock acquired\n"
         )
     };
     assert_eq!(verdicts(&text("0228", "0301"), "lease 15s"), "unknown unknown");
@@ -315,4 +315,25 @@ fn rotated_files_are_one_client_and_workers_in_one_stream_are_several() {
     assert_verdicts(&text, "", "unknown broken");
     assert_eq!(clients(&(line(one, 10, "took") + &line("", 30, "dropped"))), 1);
     assert_eq!(clients(&text.replace("pid", "node")), 1, "a node may be a server");
+}
+
+#[test]
+fn a_leader_of_client_go_that_falls_silent_may_have_released_its_lease() {
+    let text = |lines: &[(&str, u32, &str)]| {
+        let start = [("a", 0, "successfully acquired"), ("a", 2, "successfully renewed")];
+        String::from_iter(start.iter().chain(lines).map(|(pod, second, what)| {
+            format!("[{pod}] I0105 10:00:{second:02}.100000 1 a.go:1] {what} lease x\n")
+        }))
+    };
+    let grant = |pod, second| (pod, second, "successfully acquired");
+    for (lines, expected) in [
+        (&[grant("b", 4)][..], "unknown unknown"),
+        (&[grant("b", 4), grant("a", 6)], "unknown unknown"),
+        (&[grant("b", 20)], "held unknown"),
+        (&[grant("b", 4), ("a", 6, "successfully renewed")], "broken broken"),
+        (&[grant("b", 4), ("a", 12, "failed to renew")], "broken broken"),
+    ] {
+        assert_eq!(verdicts(&text(lines), "lease 15s"), expected, "{lines:?}");
+    }
+    assert_mentions(&explanation(&text(&[grant("b", 4)]), "lease 15s"), &["logs no release"]);
 }
