@@ -135,12 +135,19 @@ final class CuratorAdapter implements Adapter {
 
   @Override
   public boolean release(String lock) throws Exception {
-    Hold hold = holds.remove(lock);
+    Hold hold = holds.get(lock);
+    if (hold == null) {
+      // An earlier call has released it, and then reported that it could not look for the node.
+      return false;
+    }
+    // The application has stopped its work, so it needs no notice of a loss.
+    lost.add(lock);
     try {
       // A release succeeds whether or not the node still exists.
       return client.checkExists().forPath(hold.path()) != null;
     } finally {
       hold.release().close();
+      holds.remove(lock, hold);
     }
   }
 }

@@ -101,6 +101,9 @@ final class DynamoDbAdapter implements Adapter {
 
   @Override
   public boolean release(String lock) {
-    return client.releaseLock(items.remove(lock));
+    LockItem item = items.get(lock);
+    boolean wasHeld = client.releaseLock(item);
+    items.remove(lock, item);
+    return wasHeld;
   }
 }
