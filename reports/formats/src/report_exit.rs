@@ -161,6 +161,7 @@ mod tests {
             reason: String::new(),
             first_broken_seed: None,
             first_broken: None,
+            broken_without: std::collections::BTreeMap::new(),
             first_unknown: None,
             first_not_exercised: None,
             replay: None,

@@ -6,7 +6,7 @@ use crate::judge::{Cell, Expectations, Judgement, Totals, judge};
 use crate::promise::violated_assumption;
 use crate::recorded_run::{RecordedRun, RepeatableRun};
 use crate::registry::RegisteredLock;
-use crate::scenario::{ExpectedVerdict, KnownLocks, Scenario};
+use crate::scenario::{Exceptions, ExpectedVerdict, KnownLocks, Scenario};
 use crate::single_run::is_users;
 use crate::story;
 use libtest_mimic::{Completion, Failed, Trial};
@@ -19,6 +19,9 @@ use std::sync::Arc;
 
 /// The maximum number of runs in which to look for a rare expected violation.
 const SEEDS_FOR_RARE_BREAKS: u64 = 20;
+
+/// The number of runs of a scenario's fault-free control.
+const CONTROL_SEEDS: u64 = 5;
 
 /// The likely cause if a fault affects a lock whose declarations say that it cannot.
 const UNDECLARED: &str = "help: if the lock uses a wall clock, add `Assumption::ClocksJumpAtMost` (for clients, \
@@ -166,6 +169,7 @@ fn test_all_seeds(
         }
         (made, wanted) = (wanted, (wanted * 3).min(SEEDS_FOR_RARE_BREAKS));
     }
+    let found = found.or_else(|| complaint_without_faults(scenario, entry));
     found.map_or_else(|| Ok(completion(scenario, entry, &judge(&expectations, &totals))), Err)
 }
 
@@ -199,11 +203,51 @@ fn complaint(cells: &[Cell]) -> Option<Complaint> {
     (!text.is_empty()).then(|| Complaint { text: text.join("\n"), seed: seed.unwrap_or_default() })
 }
 
+/// Runs the fault-free control of a scenario that expects violations. Those guarantees must be
+/// exercised and hold in it, or else the faults are not the cause. No promise may be violated either.
+fn complaint_without_faults(scenario: &Scenario, entry: &RegisteredLock) -> Option<Complaint> {
+    let expected = Vec::from_iter(scenario.expect.get(entry.name()).map(Exceptions::breaks)?);
+    if expected.is_empty() || scenario.faults.is_empty() {
+        return None;
+    }
+    let control = scenario.without_faults();
+    let lock = entry.build(&control);
+    let totals = run_seeds(lock.as_ref(), &control, 0..CONTROL_SEEDS);
+    let mut wrong = judge(&Expectations::of(lock.as_ref(), &control), &totals);
+    wrong.retain(|cell| match cell.verdict {
+        Judgement::Held => false,
+        verdict => {
+            expected.contains(&cell.guarantee) || cell.promised && verdict == Judgement::Broken
+        }
+    });
+    let text = Vec::from_iter(wrong.iter().map(|Cell { guarantee, verdict, reason, .. }| {
+        format!("{guarantee}: without the faults it should hold, but it is {verdict}: {reason}")
+    }));
+    let seed = wrong.iter().find_map(|cell| cell.first_broken_seed).unwrap_or_default();
+    (!text.is_empty()).then(|| Complaint { text: text.join("\n"), seed })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::catalogue;
     use crate::registry::Registry;
+
+    #[test]
+    fn the_control_of_an_expected_violation_must_exercise_its_guarantee() {
+        let locks = Registry::builtin();
+        let lock = locks.entry("ttl").unwrap();
+        let text = "name = 'alone'\nclients = CLIENTS\n\
+                    [[fault]]\nwhen = { event = 'checked' }\npause = { target = 'subject', for = '25s' }\n\
+                    [expect.ttl]\nmutual-exclusion = 'broken'";
+        let control = |clients| {
+            let text = text.replace("CLIENTS", clients);
+            let scenario = Scenario::from_toml_for("alone", &text, &KnownLocks::builtin());
+            complaint_without_faults(&scenario.unwrap(), lock).map(|it| it.text)
+        };
+        assert_eq!(control("2"), None);
+        assert!(control("1").unwrap().contains("without the faults it should hold"));
+    }
 
     #[test]
     fn one_seed_fails_for_the_same_violations_as_the_whole_test() {

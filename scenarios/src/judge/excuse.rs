@@ -3,6 +3,9 @@
 //! A violation passes because of a fault: the lock promises nothing under it, or the scenario or a
 //! baseline expects the violation there. That excuse would also hide a second cause, so the seed is
 //! run again without that fault. If the guarantee is still violated, the excuse is void.
+//!
+//! No promise tells which of several kinds of fault a known bug needs. So the seed of a broken promise
+//! also runs without each kind, and a baseline records how often the violation remains.
 
 use super::{Expectations, Totals};
 use crate::any_lock::AnyLock;
@@ -32,19 +35,31 @@ impl Totals {
         let seed = outcome.seed;
         let mut totals = Self::of(outcome);
         let mut controls = BTreeMap::new();
+        let mut persists = |guarantee: Guarantee, removed: BTreeSet<usize>| {
+            let control = controls.entry(removed).or_insert_with_key(|removed| {
+                lock.run(&without(scenario, removed), seed, Recording::Nothing).verdicts
+            });
+            control.get(&guarantee).is_some_and(|verdict| verdict.is_broken())
+        };
         for (guarantee, counts) in &mut totals.guarantees {
             let Some((_, reason)) = &mut counts.first_broken else { continue };
             let is_excusable = counts.first_cause == Cause::Scenario;
             let removed = is_excusable.then(|| excusing_faults(lock, scenario, *guarantee));
             let Some(removed) = removed.filter(|faults| !faults.is_empty()) else { continue };
-            let control = controls.entry(removed.clone()).or_insert_with(|| {
-                lock.run(&without(scenario, &removed), seed, Recording::Nothing).verdicts
-            });
-            if control.get(guarantee).is_some_and(|verdict| verdict.is_broken()) {
-                let kinds = removed.iter().map(|fault| scenario.faults[*fault].kind.name());
-                let kinds = Vec::from_iter(BTreeSet::from_iter(kinds)).join(", ");
-                *reason += &format!("; this seed also violates it with no fault of kind {kinds}");
+            let mut kinds = BTreeMap::<_, BTreeSet<usize>>::new();
+            for fault in &removed {
+                kinds.entry(scenario.faults[*fault].kind.name()).or_default().insert(*fault);
+            }
+            if persists(*guarantee, removed) {
+                let names = Vec::from_iter(kinds.keys().copied()).join(", ");
+                *reason += &format!("; this seed also violates it with no fault of kind {names}");
                 counts.first_cause = Cause::NotTheFault;
+            }
+            if kinds.len() > 1 && promised(lock, scenario).contains(guarantee) {
+                let count = |(kind, faults): (&str, _)| {
+                    (kind.to_owned(), u64::from(persists(*guarantee, faults)))
+                };
+                counts.broken_without = kinds.into_iter().map(count).collect();
             }
         }
         totals

@@ -39,6 +39,9 @@ pub struct VerdictCounts {
     pub first_broken: Option<(u64, String)>,
     /// The cause of that violation.
     pub first_cause: Cause,
+    /// For a broken promise in a scenario with several kinds of fault, the number of violating seeds
+    /// that also violate it without each kind.
+    pub broken_without: BTreeMap<String, u64>,
     /// The smallest seed that was inconclusive, and the reason.
     pub first_unknown: Option<(u64, String)>,
     /// The smallest seed that did not exercise it, and the reason.
@@ -133,6 +136,10 @@ impl VerdictCounts {
         self.broken += other.broken;
         self.unknown += other.unknown;
         self.not_exercised += other.not_exercised;
+        for (kind, count) in other.broken_without {
+            let sum = self.broken_without.entry(kind).or_default();
+            *sum = sum.saturating_add(count);
+        }
         let is_worse = (Reverse(other.first_cause), &other.first_broken)
             < (Reverse(self.first_cause), &self.first_broken);
         if other.first_broken.is_some() && (self.first_broken.is_none() || is_worse) {

@@ -76,8 +76,8 @@ pub(super) fn check(lock: &dyn AnyLock, scenario: &Scenario) -> Result<(), Misma
         && let Some(lease) = granted_lease(lock)
     {
         let wanted = scenario.lock.lease_or_default();
-        // A lock may grant less than its configured lease, to keep a margin.
-        if lease > wanted || lease <= wanted / 2 {
+        // A shorter one may be a margin, but it may as well be another setting.
+        if lease != wanted {
             return Err(Mismatch::OtherLease { lease, wanted });
         }
         unchecked.retain(|key| *key != LEASE);

@@ -95,7 +95,7 @@ pub struct BaselinePair {
 }
 
 /// The result for a guarantee.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BaselineCell {
     /// The verdict of all runs together.
@@ -115,6 +115,9 @@ pub struct BaselineCell {
     /// The worst cause of the violation of a promise, or of any other that the faults do not explain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<Cause>,
+    /// For a known bug among several kinds of fault, how many of its runs violate it without each kind too.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub broken_without: BTreeMap<String, u64>,
 }
 
 /// The known results of a configuration of the model checker.
@@ -161,6 +164,7 @@ impl BaselineCell {
             promised: cell.promised,
             cause: (cell.broken_runs > 0 && cell.promised || cell.cause() != Cause::Scenario)
                 .then(|| cell.cause()),
+            broken_without: cell.broken_without.clone(),
         }
     }
 }

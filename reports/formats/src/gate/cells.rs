@@ -7,15 +7,17 @@ use super::evidence::{Difference, Evidence, Rate};
 use crate::report::ReportCell;
 use crate::report::ReportVerdict::{self, Broken, Held, NotExercised, Unknown};
 use locklab_contract::contract::Guarantee;
+use std::collections::BTreeMap;
 
 /// The result of a guarantee that a baseline omits.
-const OMITTED: BaselineCell = BaselineCell {
+static OMITTED: BaselineCell = BaselineCell {
     verdict: NotExercised,
     held: 0,
     broken: 0,
     seed: None,
     promised: false,
     cause: None,
+    broken_without: BTreeMap::new(),
 };
 
 /// Returns the differences in one guarantee. `is` is the report's cell, if it has one.
@@ -41,7 +43,7 @@ pub(super) fn differences(
     let cell = ComparedCell { pair, was: was.unwrap_or(&OMITTED), is };
     let mut found = match cell.certain_regression() {
         Some(why) => vec![cell.change(why).into()],
-        None => Vec::from_iter(cell.violations().into_iter().chain(cell.coverage())),
+        None => cell.violations().into_iter().chain(cell.coverage()).chain(cell.causes()).collect(),
     };
     if was.is_some_and(|was| was.promised != is.promised) {
         let word = |promised| if promised { "promised" } else { "not promised" };
@@ -102,6 +104,18 @@ impl ComparedCell<'_> {
             Unknown | NotExercised => return None,
         };
         self.compare(self.broken(), more, fewer)
+    }
+
+    /// Compares how often a known bug shows without each kind of fault. A second cause needs other kinds.
+    fn causes(&self) -> impl Iterator<Item = Difference> {
+        self.was.broken_without.iter().filter_map(|(kind, old)| {
+            let new = *self.is.broken_without.get(kind)?;
+            let note =
+                format!("without the fault `{kind}`, {new} runs violate it, and before {old}");
+            let [more, fewer] = [ChangeReason::RateMoved, ChangeReason::Better]
+                .map(|why| self.change(why).noted(note.clone()));
+            self.compare((*old, new), more, fewer)
+        })
     }
 
     /// Compares how often a run decides the guarantee.

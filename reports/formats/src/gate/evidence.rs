@@ -13,6 +13,9 @@ const RATE_LEVEL: f64 = 0.02;
 /// The significance level of all costs together. It is lower because their tests are approximate.
 const COST_LEVEL: f64 = 0.005;
 
+/// A difference with a lower p-value is never dismissed in silence.
+const EXTREME: f64 = 0.001;
+
 /// Fewer runs than this can show only a drastic change.
 const FEW_RUNS: u64 = 10;
 
@@ -62,18 +65,30 @@ impl Difference {
     /// Returns the change to report if the runs can neither confirm nor dismiss it.
     pub(super) fn undecided(&self) -> Option<BaselineChange> {
         let (before, now) = self.runs;
-        // Among thousands of comparisons, a few are this extreme by chance even after all runs.
-        let is_extreme = self.p_value() < 0.001 && now < MAX_RUNS;
-        let is_open = before < FEW_RUNS || now < FEW_RUNS && self.is_suspect() || is_extreme;
-        let note = format!("undecided; runs in the baseline: {before}, now: {now}");
-        is_open
-            .then(|| BaselineChange { why: ChangeReason::Moved, ..self.change.clone() }.noted(note))
+        let is_open = before < FEW_RUNS
+            || now < FEW_RUNS && self.is_suspect()
+            || now < MAX_RUNS && self.p_value() < EXTREME;
+        is_open.then(|| self.moved("undecided"))
+    }
+
+    /// Returns the change to list if all runs have been made, and it is extreme but not significant.
+    /// Among thousands of comparisons a few are, by chance, so it does not fail the gate.
+    fn remarkable(&self) -> Option<BaselineChange> {
+        let is_listed = self.p_value() < EXTREME && self.undecided().is_none();
+        is_listed.then(|| self.moved("worse, but not significant among all comparisons"))
+    }
+
+    fn moved(&self, finding: &str) -> BaselineChange {
+        let note =
+            format!("{finding}; runs in the baseline: {}, now: {}", self.runs.0, self.runs.1);
+        BaselineChange { why: ChangeReason::Moved, ..self.change.clone() }.noted(note)
     }
 }
 
 /// The differences of one gate, without the improvements that may be noise.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Assessment {
+    /// The significant changes, and as [`ChangeReason::Moved`] those that are only remarkable.
     pub(super) confirmed: Vec<BaselineChange>,
     /// The changes for the worse that are not significant.
     pub(super) unconfirmed: Vec<Difference>,
@@ -101,6 +116,7 @@ impl Assessment {
             if difference.p_value() <= thresholds[usize::from(is_rate)][usize::from(is_worse)] {
                 assessment.confirmed.push(difference.change);
             } else if is_worse {
+                assessment.confirmed.extend(difference.remarkable());
                 assessment.unconfirmed.push(difference);
             }
         }
@@ -165,6 +181,24 @@ mod tests {
         for (t, degrees, tail) in [(2.776, 4.0, 0.025), (3.850, 20.0, 0.0005)] {
             assert!((tail..tail * 1.1).contains(&t_tail(t, degrees)), "{}", t_tail(t, degrees));
         }
+    }
+
+    #[test]
+    fn an_extreme_difference_is_undecided_until_all_runs_are_made_and_is_then_listed() {
+        let outcome = |p, now| {
+            let change = BaselineChange::of("a", "b", "progress", ChangeReason::RateMoved);
+            let with = |p| Difference {
+                change: change.clone(),
+                evidence: Evidence::Rate(p),
+                runs: (20, now),
+            };
+            let all = Assessment::of([vec![with(p)], vec![with(0.6); 100]].concat(), 0);
+            let listed = Vec::from_iter(all.confirmed.iter().map(|it| it.why));
+            (listed, all.unconfirmed.iter().filter_map(Difference::undecided).count())
+        };
+        assert_eq!(outcome(0.0005, 20), (vec![], 1));
+        assert_eq!(outcome(0.0005, MAX_RUNS), (vec![ChangeReason::Moved], 0));
+        assert_eq!(outcome(0.005, MAX_RUNS), (vec![], 0));
     }
 
     #[test]

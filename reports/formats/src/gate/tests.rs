@@ -56,6 +56,7 @@ fn only(changes: Vec<BaselineChange>, what: &str) -> BaselineChange {
 fn cell(held: u64, broken: u64) -> BaselineCell {
     let verdict = if broken > 0 { ReportVerdict::Broken } else { ReportVerdict::Held };
     BaselineCell {
+        broken_without: std::collections::BTreeMap::new(),
         verdict,
         held,
         broken,
@@ -144,7 +145,7 @@ fn a_guarantee_that_was_never_put_to_the_test_and_breaks() {
     let changes = told(|known_| {
         let verdict = ReportVerdict::NotExercised;
         let known = known(known_, Guarantee::MutualExclusion);
-        *known = BaselineCell { verdict, held: 0, broken: 0, seed: None, ..*known };
+        *known = BaselineCell { verdict, held: 0, broken: 0, seed: None, ..known.clone() };
     });
     assert_eq!(only(changes, "mutual-exclusion").why, ChangeReason::Breaks);
 }
@@ -371,7 +372,8 @@ fn a_baseline_that_cannot_be_is_refused() {
     };
     let contradicts = "inconsistent data for mutual-exclusion of ttl in gc-pause-past-lease";
     for wrong in [cell(20, 1), cell(0, 0), cell(u64::MAX, 2)] {
-        let plant = |known_: &mut Baseline| *known(known_, Guarantee::MutualExclusion) = wrong;
+        let plant =
+            |known_: &mut Baseline| *known(known_, Guarantee::MutualExclusion) = wrong.clone();
         assert_eq!(why(&plant), contradicts);
     }
     let plant = |known_: &mut Baseline| known(known_, Guarantee::MutualExclusion).seed = Some(21);
@@ -503,4 +505,20 @@ fn a_known_bug_covers_no_violation_that_needs_no_fault() {
     first.expect("a violation").not_the_fault = true;
     assert_eq!([exit(&known, &report), exit(&old, &report)], [Exit::Broken, Exit::Undecided]);
     assert_eq!(exit(&Baseline::of(&report, Tolerances::default()), &report), Exit::Fine);
+}
+
+#[test]
+fn a_known_bug_covers_no_violation_that_needs_another_kind_of_fault() {
+    let report = |without_pause| {
+        let mut report = REPORT.clone();
+        let cell = report.cells.iter_mut().find(|it| it.broken_runs == 20).expect("a violation");
+        (cell.promised, cell.standing) = (true, CellAssessment::Regression);
+        cell.broken_without =
+            [("crash".to_owned(), 20), ("pause".to_owned(), without_pause)].into();
+        report
+    };
+    let known = Baseline::of(&report(0), Tolerances::default()).to_json();
+    let known = Baseline::from_json(&known).unwrap();
+    let exit = |count| GateVerdict::new(Some(&known), &report(count), &[]).unwrap().exit();
+    assert_eq!([0, 1, 15].map(exit), [Exit::Fine, Exit::Fine, Exit::Broken]);
 }

@@ -7,6 +7,7 @@ use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::ExpectedVerdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// The result for one guarantee of one protocol in one scenario.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
@@ -53,6 +54,10 @@ pub struct ReportCell {
     pub first_broken_seed: Option<u64>,
     /// How that run violated it.
     pub first_broken: Option<RunReason>,
+    /// For a broken promise in a scenario with several kinds of fault, the number of violating seeds
+    /// that also violate it without each kind.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub broken_without: BTreeMap<String, u64>,
     /// The first inconclusive run, and why.
     pub first_unknown: Option<RunReason>,
     /// The first run that did not exercise it, and why.
@@ -159,6 +164,7 @@ impl ReportCell {
             reason: cell.reason.clone(),
             first_broken_seed: cell.first_broken_seed,
             first_broken: reason(&counts.first_broken, counts.first_cause),
+            broken_without: counts.broken_without.clone(),
             first_unknown: reason(&counts.first_unknown, Cause::default()),
             first_not_exercised: reason(&counts.first_not_exercised, Cause::default()),
             replay: cell.first_broken_seed.map(replayed),
@@ -177,6 +183,7 @@ impl ReportCell {
             not_exercised: self.not_exercised_runs,
             first_broken: first(&self.first_broken),
             first_cause: self.cause(),
+            broken_without: self.broken_without.clone(),
             first_unknown: first(&self.first_unknown),
             first_not_exercised: first(&self.first_not_exercised),
         }
@@ -233,6 +240,7 @@ impl ReportCell {
             return wrong(&format!("{} has {} runs but {sum} verdicts", self.name(), self.runs));
         }
         if (self.verdict == ReportVerdict::Broken) != (self.broken_runs > 0)
+            || self.broken_without.values().any(|count| *count > self.broken_runs)
             || self.first_broken_seed != self.first_broken.as_ref().map(|first| first.seed)
             || self.first_broken_seed.is_some() != (self.broken_runs > 0)
         {

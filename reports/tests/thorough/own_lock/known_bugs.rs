@@ -9,8 +9,11 @@ use locklab_scenarios::scenario::{KnownLocks, Scenario};
 use locklab_scenarios::search::standard::{Failure, Outcome, Scope};
 use locklab_sim::Recording;
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 const GUARANTEE: Guarantee = Guarantee::MutualExclusion;
+
+static NO_SYNC: LazyLock<Vec<Failure>> = LazyLock::new(|| failures("no-sync"));
 
 fn failures(mistake: &'static str) -> Vec<Failure> {
     with(mistake, |locks| {
@@ -25,7 +28,7 @@ fn failures(mistake: &'static str) -> Vec<Failure> {
 #[test]
 fn a_known_bug_of_a_search_covers_only_its_own_kinds_of_fault() {
     let finding = Finding::new("quorum-lease", Scope::Random.name(), GUARANTEE);
-    let (known, other) = (failures("wall-clock"), failures("no-sync"));
+    let known = failures("wall-clock");
     let baseline =
         with("wall-clock", |locks| finding.clone().with_cause(&locks.entries()[0], &known));
     let baseline = BTreeSet::from([baseline]);
@@ -33,12 +36,12 @@ fn a_known_bug_of_a_search_covers_only_its_own_kinds_of_fault() {
         with(mistake, |locks| finding.excuse(Some(&baseline), &locks.entries()[0], failures))
     };
     assert_eq!(excuse("wall-clock", &known), Excuse::Accepted);
-    assert_eq!(excuse("no-sync", &other), Excuse::OtherCause);
+    assert_eq!(excuse("no-sync", &NO_SYNC), Excuse::OtherCause);
 }
 
 #[test]
 fn a_pause_beyond_the_promise_does_not_excuse_a_bug_after_a_crash() {
-    let Failure { mut scenario, seed, .. } = failures("no-sync").remove(0);
+    let (mut scenario, seed) = (NO_SYNC[0].scenario.clone(), NO_SYNC[0].seed);
     let text = "name = \"pause\"\n[[fault]]\nwhen = { event = \"checked\" }\n\
                 pause = { target = \"subject\", for = \"25s\" }\n";
     let pause = Scenario::from_toml_for("pause", text, &KnownLocks::builtin()).unwrap();
@@ -53,4 +56,19 @@ fn a_pause_beyond_the_promise_does_not_excuse_a_bug_after_a_crash() {
         })
     };
     assert_eq!([cause("none"), cause("no-sync")], [(1, Cause::Scenario), (1, Cause::NotTheFault)]);
+}
+
+#[test]
+fn a_broken_promise_is_tied_to_the_kinds_of_fault_that_it_needs() {
+    let (mut scenario, seed) = (NO_SYNC[0].scenario.clone(), NO_SYNC[0].seed);
+    let text = "name = \"late\"\n[[fault]]\nwhen = \"29s\"\n\
+                pause = { target = \"client 1\", for = \"1ms\" }\n";
+    let idle = Scenario::from_toml_for("late", text, &KnownLocks::builtin()).unwrap();
+    scenario.faults.extend(idle.faults);
+    let without = with("no-sync", |locks| {
+        let lock = locks.entries()[0].build(&scenario);
+        let outcome = lock.run(&scenario, seed, Recording::Nothing);
+        Totals::examined(&*lock, &scenario, outcome).guarantees[&GUARANTEE].broken_without.clone()
+    });
+    assert!(without["pause"] == 1 && without.values().any(|count| *count == 0), "{without:?}");
 }

@@ -35,6 +35,12 @@ fn a_lease_that_cannot_be_applied_is_an_error() {
 }
 
 #[test]
+#[should_panic(expected = "the lock has a lease of 10s, and not of 12s")]
+fn a_slightly_shorter_lease_is_an_error_too() {
+    locklab::run(&LOCK, &paused(LONG).set("lease", "12s"), 1);
+}
+
+#[test]
 #[should_panic(expected = "did you mean `lease`")]
 fn an_unknown_setting_is_an_error() {
     paused(LONG).set("leas", "2s").run::<Quirky<SOUND>>(1);

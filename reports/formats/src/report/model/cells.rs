@@ -43,6 +43,7 @@ impl CheckedConfiguration {
             reason: self.reason(judged),
             first_broken_seed: None,
             first_broken: None,
+            broken_without: std::collections::BTreeMap::new(),
             first_unknown: None,
             first_not_exercised: None,
             replay: replay.map(str::to_owned),
