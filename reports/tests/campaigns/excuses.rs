@@ -24,14 +24,19 @@ fn an_accepted_pause_hides_no_bug_in_an_error_path() {
     };
     let replay = |code, phrase| project.expect("replay findings/shop-done", code, &[phrase]);
     test("--faults pause", 1, &["Signature \"done, at LLEN numbers, under pause\""]);
-    for (faults, reason) in [(", under pause", "Known."), ("", "A pause is rare.")] {
-        accept(faults, reason);
-        test("--faults pause --out other", 0, &[]);
-        replay(0, "which is accepted");
-        test("--faults error --env NEW_BUG=1 --out other", 1, &[", under error\" = \"REASON\""]);
-    }
-    accept("", "Known.");
-    replay(1, "is still violated:");
+    accept(", under pause", "Known.");
+    test("--faults pause --out other", 0, &[]);
+    replay(0, "which is accepted");
+    test("--faults error --env NEW_BUG=1 --out other", 1, &[", under error\" = \"REASON\""]);
+    // A finding of an earlier release lacks its step.
+    let file = "findings/shop-done/application-case.json";
+    let mut case: serde_json::Value = serde_json::from_str(&project.read(file)).unwrap();
+    case.as_object_mut().unwrap().remove("step").unwrap();
+    project.write(file, &case.to_string());
+    replay(0, "which is accepted");
+    // A reason is only for its readers.
+    accept("", "We never pause.");
+    replay(1, ", under pause\" = \"REASON\"");
     accept(", under pauses", "Known.");
     test("", 2, &["unknown fault `pauses`"]);
 }
@@ -159,4 +164,82 @@ fn a_power_loss_is_excused_only_if_closing_its_connections_frees_the_lock() {
     run_lock(("", ""), loss, 0, "a client that dies closes its connection");
     let outlives_connection = ("[2] > 0", "[2] >= 0");
     run_lock(outlives_connection, loss, 1, "closing the half-open connections did not help");
+}
+
+/// Does its `WORK` once, and answers with what it can `READ`. It serves one request at a time.
+const WEB: &str = r#"
+import http.server, os, socket, time
+
+def r(line):
+    with socket.create_connection(("redis", 6379), 1) as server:
+        words = line.split()
+        server.sendall((f"*{len(words)}\r\n" + "".join(f"${len(it)}\r\n{it}\r\n" for it in words)).encode())
+        return int(server.recv(99).decode().removeprefix(":"))
+
+class Web(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        try:
+            status, number = 200, eval(os.environ["READ"])
+        except (OSError, ValueError):
+            status, number = int(os.environ["FAILURE"]), 9
+        self.send_response(status)
+        self.end_headers()
+        self.wfile.write(b"%d\n" % number)
+
+server = http.server.HTTPServer(("", 80), Web)
+server.timeout, me = 0.05, os.environ["HOSTNAME"]
+def serve(seconds):
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        server.handle_request()
+
+serve(0.3 * int(me[-1]))
+exec(os.environ["WORK"])
+serve(9999)
+"#;
+
+/// Tests two copies of that worker, whose answer to the check must be below two.
+fn test_web(
+    [work, read, failure]: [&str; 3],
+    faults: &str,
+    code: i32,
+    phrases: &[&str],
+) -> Project {
+    let keys = format!(
+        "duration = '4s'\nenv = {{ WORK = '{work}', READ = '{read}', FAILURE = '{failure}' }}\nWORKER count = 2"
+    );
+    let check = "exec 3<> /dev/tcp/worker-1/80; printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3; [ $(tail -n 1 <&3) -lt 2 ]";
+    let project = on_redis(&keys, "exec python3 -S web.py", check);
+    project.write("shop/web.py", WEB);
+    let test = format!("test shop --jobs 1 --first --faults {faults}");
+    project.expect(&test, code, phrases);
+    project
+}
+
+#[test]
+fn a_check_that_asks_a_worker_sees_damage_that_ends_by_itself() {
+    if !is_installed("redis") {
+        return;
+    }
+    let (read, leave) = (r#"r("scard owners")"#, r#"; serve(2); r("srem owners " + me)"#);
+    let racy = format!(r#"r("scard owners") or r("sadd owners " + me){leave}"#);
+    let found = test_web([&racy, read, "500"], "delay --runs 12", 1, &["`always = false`"]);
+    found.expect("replay findings/shop-done", 1, &["is still violated"]);
+    // Neither a dead worker nor one that has lost its server is damage.
+    let atomic = format!(r#"r("setnx seat 1") and r("sadd owners " + me){leave}"#);
+    let faults = "crash,partition,pause --runs 24";
+    test_web([&atomic, read, "500"], faults, 0, &["checked during the faults too"]);
+    test_web([&atomic, read, "200"], faults, 0, &[]);
+}
+
+#[test]
+fn unfinished_work_of_the_worker_that_a_check_asks_is_no_damage() {
+    if !is_installed("redis") {
+        return;
+    }
+    // It exits if its second change is refused, and serves the check after its restart.
+    let work = r#"r("sadd open a b"); r("srem open a b")"#;
+    let project =
+        test_web([work, r#"r("scard open")"#, "500"], "pause --runs 8 --json all.json", 0, &[]);
+    assert!(!project.read("all.json").contains("checked during the faults too"));
 }

@@ -1,7 +1,7 @@
 //! The findings, design limits and warnings that a team has accepted.
 
 use crate::visible::{one_line, visible};
-use locklab_test_report::{FAULT_KINDS, Pattern, TestFinding, TestReport, entry_with_fault};
+use locklab_test_report::{FAULT_KINDS, Pattern, TestFinding, TestReport};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The reasons, by signature or name.
@@ -42,27 +42,19 @@ impl Accepted {
         Ok(Self(reasons))
     }
 
-    fn names_for(&self, finding: &TestFinding) -> Option<BTreeSet<&str>> {
-        let mut entries = BTreeMap::new();
-        for (name, reason) in &self.0 {
-            entries.insert(name.clone(), name.as_str());
-            if let Some(upgraded) = entry_with_fault(name, reason) {
-                entries.entry(upgraded).or_insert(name);
-            }
-        }
-        let names = Vec::from_iter(entries.keys());
-        Some(finding.accepted_by(&names)?.into_iter().map(|it| entries[it]).collect())
+    fn reasons_for(&self, finding: &TestFinding) -> Option<BTreeSet<String>> {
+        let names = Vec::from_iter(self.0.keys());
+        Some(finding.accepted_by(&names)?.into_iter().map(|it| one_line(&self.0[it])).collect())
     }
 
     /// Why a finding is accepted, if it is.
     pub fn reason_for(&self, finding: &TestFinding) -> Option<String> {
-        let reasons = self.names_for(finding)?.into_iter().map(|name| one_line(&self.0[name]));
-        Some(Vec::from_iter(BTreeSet::from_iter(reasons)).join("; "))
+        Some(Vec::from_iter(self.reasons_for(finding)?).join("; "))
     }
 
     /// Returns a note for each entry that has the place of a finding, but not its kinds of fault.
     pub fn near_misses(&self, finding: &TestFinding) -> Vec<String> {
-        let names = self.0.keys().filter(|_| self.names_for(finding).is_none());
+        let names = self.0.keys().filter(|_| self.reasons_for(finding).is_none());
         names.filter_map(|name| self.near_miss(name, finding)).collect()
     }
 
@@ -70,7 +62,7 @@ impl Accepted {
         let mut missed = finding.clone();
         missed.signatures.retain(|it| {
             let alone = TestFinding { signatures: vec![it.clone()], ..finding.clone() };
-            it.is_at(Pattern::parse(name).place) && self.names_for(&alone).is_none()
+            it.is_at(Pattern::parse(name).place) && self.reasons_for(&alone).is_none()
         });
         let line = |name: String| format!("\n  \"{}\" = \"REASON\"", visible(&name));
         let lines = String::from_iter(missed.accepting_names().into_iter().map(line));

@@ -17,7 +17,6 @@ pub use rule::Rule;
 pub use signatures::{
     AFTER_EXPIRY, AFTER_RELEASE, BRIEF_OVERLAP, FAULT_KINDS, Pattern, Signature, WITHOUT_RELEASE,
 };
-pub use upgrade::entry_with_fault;
 pub use warnings::{Warning, Warnings};
 
 use serde::{Deserialize, Serialize};

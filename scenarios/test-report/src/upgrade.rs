@@ -1,5 +1,5 @@
-//! Reads `locklab/test/1`, which stored much of its data in sentences, and the reports and entries of
-//! `accepted.toml` whose signatures name no kind of fault.
+//! Reads `locklab/test/1`, which stored much of its data in sentences, and the reports whose
+//! signatures name no kind of fault.
 
 use crate::accepted::name_of;
 use crate::{
@@ -30,21 +30,6 @@ const QUALIFIERS: [&str; 9] = [
     "when-shared",
     "again",
 ];
-
-/// The kinds of fault whose names rarely mean anything else in a sentence.
-const DISTINCT_KINDS: [&str; 5] = ["crash", "delay", "partition", "pause", "reset"];
-
-/// For an entry of `accepted.toml` that names no kind of fault, the entry with the kind that its
-/// reason names. Returns `None` unless the reason names exactly one.
-pub fn entry_with_fault(name: &str, reason: &str) -> Option<String> {
-    let (mut pattern, reason) = (Pattern::parse(name), reason.to_lowercase());
-    let words = || reason.split(|it: char| !it.is_alphabetic());
-    let is_named = |kind: &&str| words().any(|word| word.starts_with(kind));
-    let named = BTreeSet::from_iter(DISTINCT_KINDS.into_iter().filter(is_named));
-    (pattern.faults.is_empty() && named.len() == 1).then_some(())?;
-    pattern.faults = named;
-    Some(pattern.to_string())
-}
 
 /// Names each warning by its first words, and gives the signatures of each finding the faults of its cases.
 pub(crate) fn with_causes(mut report: TestReport) -> TestReport {
@@ -281,16 +266,6 @@ mod tests {
         assert_eq!((finding.number, &*finding.summary), (Some(2), "it failed"));
         assert_eq!(finding.id(), "a-b-after-data-loss-cause-2");
         assert!(!upgraded(json!({ "lease_ms": 0, "shard_count": 0 })).0.is_of_application());
-    }
-
-    #[test]
-    fn an_entry_without_a_kind_of_fault_gets_only_the_one_that_its_reason_names() {
-        let upgraded = |reason| entry_with_fault("done, at GET a", reason);
-        assert_eq!(upgraded("Paused workers are rare.").unwrap(), "done, at GET a, under pause");
-        for reason in ["A known error.", "A pause, but no crash."] {
-            assert_eq!(upgraded(reason), None);
-        }
-        assert_eq!(entry_with_fault("done, under crash", "Like a pause."), None);
     }
 
     #[test]

@@ -122,7 +122,8 @@ pub(crate) fn run<R: Runner, W: Workload<R>>(
     if has_stopped_early {
         return stamp(tally.report, budget);
     }
-    let mut report = tally.into_report(claim, schedule.remaining(Source::Verification));
+    tally.unverified += schedule.remaining(Source::Verification);
+    let mut report = tally.into_report(claim);
     workload.finish(&mut report);
     stamp(report, budget)
 }
@@ -176,7 +177,9 @@ impl<R: Runner, W: Workload<R>> Campaign<'_, R, W> {
             let _running = (job.source == Source::Standard).then(|| Running(self));
             match runner.run(job.case.clone()) {
                 Ok(run) => self.evaluate(&mut runner, job, &run),
-                Err(_) if self.budget.is_interrupted() => {}
+                Err(_) if self.budget.is_interrupted() => {
+                    self.state().tally.unverified += u64::from(job.source == Source::Verification);
+                }
                 Err(error) => {
                     let unfinished = runner.unfinished().map(|it| runner.describe(&it));
                     self.record_error(job, &error, unfinished);
@@ -199,6 +202,9 @@ impl<R: Runner, W: Workload<R>> Campaign<'_, R, W> {
         match job.source {
             Source::Standard => {
                 tally.report.add_doubt("a standard case ended early; see the warning");
+            }
+            Source::Verification => {
+                tally.report.add_doubt("the test of an excuse ended early; see the warning");
             }
             source => tally.count(source),
         }

@@ -14,6 +14,8 @@ pub(crate) struct Tally {
     warned: BTreeSet<String>,
     /// The runs that do not count, because a fault had no effect.
     pub(super) misses: u64,
+    /// The tests of excuses for which the time did not last.
+    pub(super) unverified: u64,
     /// The steps that a standard case was to hit, and did not.
     pub(super) missed_steps: BTreeSet<String>,
     /// The guarantees or checks that some run has violated without an excuse.
@@ -22,8 +24,8 @@ pub(crate) struct Tally {
 
 impl Tally {
     pub(super) fn new(report: TestReport) -> Self {
-        let (warned, misses, missed_steps, violated) = Default::default();
-        Self { report, warned, misses, missed_steps, violated }
+        let (warned, misses, unverified, missed_steps, violated) = Default::default();
+        Self { report, warned, misses, unverified, missed_steps, violated }
     }
 
     /// Keeps the report from saying that something held which a run has violated. A library that
@@ -63,27 +65,23 @@ impl Tally {
         self.warn(warning.about(&subject(&why)));
     }
 
-    /// Adds a warning, unless there is one with its name.
+    /// Adds a warning, unless there is one with its name, or there are too many.
     pub(crate) fn warn(&mut self, warning: Warning) {
-        if self.admits(&warning) {
+        if self.warned.len() < MAX_WARNINGS && self.warned.insert(warning.name.clone()) {
             self.report.warnings.0.push(warning);
         }
     }
 
-    /// Like [`warn`](Self::warn), for a violation of a guarantee that is not a finding.
+    /// Warns of a violation that is not a finding. Without that, the guarantee would count as held.
     pub(crate) fn warn_of_violation(&mut self, guarantee: Rule, warning: Warning) {
-        if self.admits(&warning) {
+        if self.warned.insert(warning.name.clone()) {
             self.report.warn_of_violation(&guarantee.to_string(), warning);
         }
     }
 
-    fn admits(&mut self, warning: &Warning) -> bool {
-        self.warned.len() < MAX_WARNINGS && self.warned.insert(warning.name.clone())
-    }
-
     /// The report, with what was left out. `claim` is what the standard cases cover.
-    pub(super) fn into_report(self, claim: Option<String>, unverified: u64) -> TestReport {
-        let Self { mut report, misses, missed_steps, .. } = self;
+    pub(super) fn into_report(self, claim: Option<String>) -> TestReport {
+        let Self { mut report, misses, unverified, missed_steps, .. } = self;
         if let Some(claim) = claim.filter(|_| report.suite.done == report.suite.planned) {
             let whose = if report.shard_count > 1 { " of all shards" } else { "" };
             report.coverage.push(format!("The standard cases{whose} {claim}."));

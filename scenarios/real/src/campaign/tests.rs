@@ -10,7 +10,7 @@ use super::tally::Tally;
 use super::workload::{Case, Observation, Runner, Summary, Witness, Workload, too_costly};
 use super::{Observer, ReplayLimits, Settings, TestOptions};
 use locklab_driver::RealError;
-use locklab_test_report::{Pattern, Rule, TestFinding, TestReport};
+use locklab_test_report::{Pattern, Rule, TestFinding, TestReport, Warning};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -21,6 +21,8 @@ const NO_EFFECT: Action = Cancel;
 const NEVER_ENDS: Action = PowerOff;
 const ENDS_EARLY: Action = Pause(7);
 const NEVER_CONFIRMED: Action = Pause(7777);
+/// A run with this fault has an excuse, which its other faults test.
+const EXCUSED: Action = Pause(3);
 const HOUR: Duration = Duration::from_secs(3600);
 
 impl Case for Faults {
@@ -71,10 +73,10 @@ impl Runner for &Bench {
 
     fn run(&mut self, case: Faults) -> Result<Faults, RealError> {
         self.record(format!("{case:?}"));
-        if case.contains(&ENDS_EARLY) {
+        if case.first() == Some(&ENDS_EARLY) {
             return Err(too_costly());
         }
-        self.hang_if(case.contains(&NEVER_ENDS)).map(|()| case)
+        self.hang_if(case.first() == Some(&NEVER_ENDS)).map(|()| case)
     }
 
     fn summary(case: &Faults) -> Summary<'_, Faults> {
@@ -139,7 +141,16 @@ impl<'a> Workload<&'a Bench> for Search {
     }
 
     fn observe(&mut self, (): (), run: &Faults, _: &mut Tally) -> Observation<&'a Bench, ()> {
-        Observation { bugs: Vec::from_iter(is_bug(run).then_some(())), ..Observation::default() }
+        match run.split_first() {
+            Some((&EXCUSED, others)) => {
+                let follow_ups = vec![Source::Verification.job(others.to_vec())];
+                Observation { follow_ups, ..Observation::default() }
+            }
+            _ => {
+                let bugs = Vec::from_iter(is_bug(run).then_some(()));
+                Observation { bugs, ..Observation::default() }
+            }
+        }
     }
 
     fn report_note(&self, _: &Witness<&'a Bench>, _: &str, _: &mut Tally) {}
@@ -186,6 +197,35 @@ fn one_standard_case_that_ends_early_is_not_done_and_prevents_a_pass() {
     assert_eq!((report.suite.done, report.suite.planned), (20, 21));
     assert!(report.why_inconclusive().unwrap().contains("a standard case ended early"));
     assert_eq!(test(&timed(HOUR), &others, &[&[ENDS_EARLY]]).0.why_inconclusive(), None);
+}
+
+#[test]
+fn an_excuse_is_tested_even_after_the_last_run() {
+    let once = Settings::untimed(TestOptions { max_runs: Some(1), ..TestOptions::default() });
+    let (report, log) = test(&once, &[&[EXCUSED, Crash]], &[&[Reset]]);
+    assert_eq!((report.why_inconclusive(), &log[1..]), (None, &["[Crash]".to_owned()][..]));
+    assert_eq!(test(&once, &[&[EXCUSED, Pause(2000)]], &[]).0.findings.len(), 1);
+}
+
+#[test]
+fn an_excuse_whose_test_does_not_finish_prevents_a_pass() {
+    let doubt = |time, last: &[&[Action]]| {
+        let standard = [&[&[Crash][..]; 20], last].concat();
+        test(&timed(time), &standard, &[]).0.why_inconclusive().unwrap_or_default()
+    };
+    assert!(doubt(HOUR, &[&[EXCUSED, ENDS_EARLY]]).contains("an excuse ended early"));
+    let (hangs, waits): (&[Action], &[Action]) = (&[EXCUSED, NEVER_ENDS], &[EXCUSED, Crash]);
+    for last in [&[hangs][..], &[hangs, waits]] {
+        assert!(doubt(Duration::from_millis(500), last).contains("every limit of the design"));
+    }
+}
+
+#[test]
+fn other_warnings_do_not_crowd_out_that_of_a_violation() {
+    let mut tally = Tally::new(TestReport::default());
+    (0..20).for_each(|it| tally.warn(Warning::new("noise", "noise").about(&"a".repeat(it))));
+    tally.warn_of_violation(Rule::NoLeak, Warning::new("short-lease", "a leak"));
+    assert_eq!(tally.report.warnings.0.last().unwrap().name, "short-lease");
 }
 
 #[test]

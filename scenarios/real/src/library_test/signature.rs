@@ -22,9 +22,6 @@ use std::collections::BTreeSet;
 /// The trait of a release that harms the next holder even if nothing goes wrong in the call.
 const ORDINARY_RELEASE: &str = "release after a loss";
 
-/// The kinds of fault that only change the order of events.
-const TIMING_KINDS: [&str; 2] = ["delay", "pause"];
-
 /// Something that a bug needs in order to show.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Condition {
@@ -279,11 +276,7 @@ impl findings::Cause for Signature {
         let name = self.name();
         let is_stall = name.starts_with("stall,");
         let traits = if is_stall { format!("{}, {name}", self.rule_name()) } else { name.clone() };
-        // A random case may need a pause or a delay just to time another of its faults.
-        let mut faults = self.kinds.clone();
-        if !is_exact && faults.iter().any(|it| !TIMING_KINDS.contains(it)) {
-            faults.retain(|it| !TIMING_KINDS.contains(it));
-        }
+        let faults = self.kinds.clone();
         finding.add_signature(&Pattern { place: &name, faults }, (!is_exact).then_some(&traits));
     }
 
@@ -308,6 +301,18 @@ mod tests {
         let (kinds, traits, sites, commands, leftovers, overslept) = Default::default();
         let rule = (property, None);
         Signature { rule, conditions, kinds, traits, sites, commands, leftovers, overslept }
+    }
+
+    #[test]
+    fn a_random_case_is_accepted_only_with_every_kind_of_fault_that_it_needs() {
+        let mut finding = TestFinding::new(NoLeak, String::new());
+        let conditions = [FaultIn(Acquire), FaultIn(Phase::Hold)];
+        Signature { kinds: ["crash", "pause"].into(), ..signature(NoLeak, &conditions) }
+            .sign(&mut finding, false);
+        let accepts = |kinds| {
+            finding.accepted_by(&[format!("stall, fault in acquire, under {kinds}")]).is_some()
+        };
+        assert_eq!(["crash", "crash or pause"].map(accepts), [false, true]);
     }
 
     #[test]

@@ -287,12 +287,19 @@ impl Survey {
         self.start_up.iter().map(|it| &it.1).chain([&self.history])
     }
 
-    /// The name of the step to which the message of a fault belongs.
-    pub(crate) fn step_of(&self, fault: &Fault) -> Option<String> {
-        let mut operations = self.histories().flat_map(History::operations);
-        let is_hit =
-            |it: &&Operation| it.asked.iter().chain(&it.answered).any(|it| fault.meets(it));
-        Some(self.vocabulary.step(operations.find(is_hit)?).name)
+    /// The step at which a plan would place a fault, given the run of its case without faults.
+    pub(crate) fn step_of(&self, fault: &Fault, history: &History) -> Option<String> {
+        let (trace, mut taken) = (self.trace(history), None);
+        for (operation, step) in trace.iter().filter(|it| it.0.route.worker == fault.worker) {
+            let is_step = self.steps.contains(step);
+            if operation.asked.iter().chain(&operation.answered).any(|it| fault.meets(it)) {
+                // A fault between two steps is like one at the first of them.
+                let own = taken.filter(|_| !is_step && !fault.is_race).unwrap_or(step);
+                return Some(own.name.clone());
+            }
+            taken = is_step.then_some(step).or(taken);
+        }
+        None
     }
 
     /// Estimates the cost of a run without a warm-up, in which a worker starts a second time.

@@ -72,6 +72,11 @@ pub(crate) struct Driver<'a> {
     loaded: BTreeSet<usize>,
     /// The workers that are halted for an experiment.
     halted: Vec<usize>,
+    /// Those of them that run for the current check, because it asks them.
+    serving: BTreeSet<usize>,
+    refusal: halts::Refusal,
+    /// The slot of a worker that the last check has asked in vain.
+    silent_worker: Option<usize>,
     leaders: Vec<usize>,
     /// How the next command on the machine of the checks starts.
     next_command: Start,
@@ -101,6 +106,9 @@ impl<'a> Driver<'a> {
             shutdowns: Vec::new(),
             loaded: BTreeSet::new(),
             halted: Vec::new(),
+            serving: BTreeSet::new(),
+            refusal: halts::Refusal::Nothing,
+            silent_worker: None,
             next_command: Start::Aligned,
             are_servers_idle: false,
             last_check: Time::ZERO,

@@ -78,6 +78,8 @@ pub(crate) struct History {
     pub(crate) answering: BTreeMap<String, usize>,
     /// The invariants that have asked a worker, which must be running for that.
     pub(crate) asks_worker: BTreeSet<String>,
+    /// Those that have held with the answers of workers that could change nothing.
+    pub(crate) served_while_halted: BTreeSet<String>,
     pub(crate) end: Time,
     pub(crate) hash: u64,
     /// The engine's steps before the run, in the run, and while its faults lasted.

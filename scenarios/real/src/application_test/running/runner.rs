@@ -145,6 +145,16 @@ impl<'a> Runner<'a> {
         let usual =
             self.simulate(&case.with_faults(Vec::new()), Mode::Halt(Halt::At(first.start())))?;
         lapses.retain(|name, _| !usual.lapses.contains_key(name));
+        let is_unknown = |name: &String, _: &mut _| {
+            usual.asks_worker.contains(name) && !usual.served_while_halted.contains(name)
+        };
+        for (name, (at, why)) in lapses.extract_if(.., is_unknown) {
+            let why = format!(
+                "it failed for a while ({why}), and no halted worker answers it, so that may be damage or \
+                 work in progress; set `always` to true or false"
+            );
+            history.verdicts.insert(name, (at, Verdict::Failed(why)));
+        }
         for (name, (at, why)) in &lapses {
             history.verdicts.insert(name.clone(), (*at, Verdict::Violated(why.clone())));
         }

@@ -16,9 +16,13 @@ use crate::campaign::workload::Runner as _;
 use locklab_driver::RealError;
 use locklab_test_report::TestFinding;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// The number of similar cases that must pass before a finding counts as fixed.
 const NEARBY_RUNS: usize = 24;
+
+/// The message of a fault has arrived this long after the fault would begin.
+const LOOKAHEAD: Duration = Duration::from_secs(5);
 
 /// What the cases that resemble the recorded one have shown.
 enum Similar {
@@ -32,7 +36,10 @@ enum Similar {
 fn located(runner: &mut Runner<'_>, mut run: Run) -> Result<Run, RealError> {
     let fails = run.history.verdicts.keys().any(|name| run.history.violation(name).is_some());
     if let Some(fault) = run.case.faults.first().filter(|it| fails && it.site.is_none()) {
-        let step = Survey::take(runner, run.case.seed)?.step_of(fault);
+        // The survey lacks the message if the case has other latencies, or is of a rare job.
+        let mode = Mode::Seek(fault.start(), fault.start() + LOOKAHEAD, &|_| false);
+        let usual = runner.run_in(run.case.with_faults(Vec::new()), mode)?.history;
+        let step = Survey::take(runner, run.case.seed)?.step_of(fault, &usual);
         run.case = run.case.at_step(step);
     }
     Ok(run)

@@ -56,9 +56,7 @@ impl Decoder {
     /// with Redis the others that the same cause would hit. Returns `None` if it has none that the
     /// server could reject.
     pub(crate) fn reject(&mut self, write: &[u8]) -> Option<Edit> {
-        if matches!(self.protocol, Protocol::Unknown) {
-            self.protocol = Protocol::detect(Sender::Client, write);
-        }
+        self.detect(write);
         match &self.protocol {
             _ if self.rejection.is_some() => None,
             Protocol::Http(session) => {
@@ -68,10 +66,7 @@ impl Decoder {
                 is_alone.then(|| self.withhold(write, false))
             }
             Protocol::Redis(_) => {
-                let commands = self.scan(write, |_, _, mut frames| match frames.pop()? {
-                    Frame::Request { call, .. } | Frame::Notice(call) => Some(interpret(call)),
-                    Frame::Reply { .. } => None,
-                });
+                let commands = self.scan(write, |_, _, frames| last_request(frames));
                 let (bytes, errors) = redis::reject(write, commands)?;
                 self.rejection = Some(Remainder::Errors(errors));
                 Some(Edit { bytes, reply: None })
@@ -83,6 +78,19 @@ impl Decoder {
                 self.rejection = chosen.remainder;
                 Some(replace(write, place, &chosen.bytes))
             }
+        }
+    }
+
+    /// Whether the client's next write asks for a change. A commit only completes earlier ones.
+    pub(crate) fn changes_data(&mut self, write: &[u8]) -> bool {
+        self.detect(write);
+        let requests = self.scan(write, |_, _, frames| last_request(frames));
+        requests.iter().any(|(_, it)| it.effect == Effect::Change && !it.is_commit)
+    }
+
+    fn detect(&mut self, write: &[u8]) {
+        if matches!(self.protocol, Protocol::Unknown) {
+            self.protocol = Protocol::detect(Sender::Client, write);
         }
     }
 
@@ -178,6 +186,13 @@ fn find(bytes: &[u8], text: &str) -> Option<usize> {
 
 fn interpret(call: Call) -> Request {
     Request::of(call, Duration::ZERO, &mut Prepared::new())
+}
+
+fn last_request(mut frames: Vec<Frame>) -> Option<Request> {
+    match frames.pop()? {
+        Frame::Request { call, .. } | Frame::Notice(call) => Some(interpret(call)),
+        Frame::Reply { .. } => None,
+    }
 }
 
 /// `protocol` has just decoded the message.

@@ -198,7 +198,7 @@ impl Driver<'_> {
             let is_final = invariant.must_always_hold() || checks_by_kind && !invariant.can_heal();
             *verdict == Verdict::Held || is_final && matches!(verdict, Verdict::Violated(_))
         };
-        let mut previous = Duration::ZERO;
+        let (mut previous, mut unserved) = (Duration::ZERO, BTreeSet::new());
         for time in times {
             if open.iter().all(|(invariant, _, verdict)| is_settled(invariant, verdict)) {
                 break;
@@ -206,13 +206,15 @@ impl Driver<'_> {
             self.advance(start + *time)?;
             for (invariant, at, verdict) in open.iter_mut().filter(|it| !is_settled(it.0, &it.2)) {
                 let new = self.check(invariant)?;
+                unserved.extend(self.silent_worker.map(|_| &invariant.name));
                 if let (Verdict::Violated(why), Verdict::Held) = (&*verdict, &new) {
                     self.history.has_flickered |= *time == RETRY_DELAY;
                     let is_long = invariant.may_forgive() && !previous.is_zero();
                     self.history
                         .forgiven
                         .extend(is_long.then(|| (invariant.name.clone(), previous)));
-                    if is_long && self.case.watched.contains(&invariant.name) {
+                    let is_watched = self.case.watched.contains(&invariant.name);
+                    if is_long && is_watched && !unserved.contains(&invariant.name) {
                         self.history
                             .lapses
                             .entry(invariant.name.clone())

@@ -1,9 +1,13 @@
 //! Checks the watched invariants while workers are halted, to see which states are a part of the work.
+//!
+//! A worker that a check asks must run to answer it. Its work stays halted all the same, because the
+//! servers and endpoints refuse its changes.
 
 use super::Driver;
 use super::starts::Start;
 use super::watch::Watch;
 use crate::application_test::checking::outcome::Verdict;
+use crate::application_test::description::invariant::Invariant;
 use locklab_contract::time::Time;
 use locklab_driver::RealError;
 use std::time::Duration;
@@ -19,6 +23,19 @@ const LONG_HALT: Duration = Duration::from_secs(7500);
 
 /// A check that gives up after this long has waited for a halted worker.
 const BLOCKED: Duration = Duration::from_secs(1);
+
+/// The waits for a worker that does not answer a check, in milliseconds. It may have been halted
+/// before it could listen, or have exited because of a refusal.
+const WAITS: [u64; 7] = [100, 200, 300, 400, 700, 1500, 5000];
+const MAX_WAIT: Duration = Duration::from_secs(15);
+
+/// Which requests of the workers the servers and endpoints refuse.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Refusal {
+    Nothing,
+    Changes,
+    Everything,
+}
 
 /// How the workers of a run without faults are halted.
 #[derive(Clone, Copy)]
@@ -47,15 +64,21 @@ impl Driver<'_> {
         self.halted = (0..self.history.workers.len()).collect();
         // The requests in flight still arrive.
         self.advance(self.now() + Duration::from_millis(100))?;
-        self.check_halted()?;
+        self.refusal = Refusal::Changes;
+        self.check_halted(self.watched())?;
         self.machines.world().advance_clocks(LONG_HALT);
-        self.check_halted()
+        self.check_halted(self.watched())?;
+        // A worker that has lost its servers may say so in a proper answer, which is no damage either.
+        self.refusal = Refusal::Everything;
+        let mut served = self.watched();
+        served.retain(|it| self.history.served_while_halted.contains(&it.name));
+        self.check_halted(served)
     }
 
     fn sample_writes(&mut self, end: Time) -> Result<(), RealError> {
         for _ in 0..=SAMPLED_WRITES {
             self.halted = (0..self.history.workers.len()).collect();
-            self.check_halted()?;
+            self.check_halted(self.watched())?;
             for worker in std::mem::take(&mut self.halted) {
                 self.machines.control().resume(self.application.slot(worker));
             }
@@ -70,16 +93,33 @@ impl Driver<'_> {
         Ok(())
     }
 
-    fn check_halted(&mut self) -> Result<(), RealError> {
+    fn check_halted(&mut self, invariants: Vec<&Invariant>) -> Result<(), RealError> {
         self.next_command = Start::AtOnce;
-        for invariant in self.watched() {
+        for invariant in invariants {
             if self.history.lapses.contains_key(&invariant.name) {
                 continue;
             }
             let start = self.now();
-            let why = match self.check(invariant)? {
+            let mut verdict = self.check(invariant)?;
+            for wait in WAITS {
+                let Some(slot) = self.silent_worker else { break };
+                self.history.asks_worker.insert(invariant.name.clone());
+                if self.refusal != Refusal::Changes || self.now().since(start) > MAX_WAIT {
+                    break;
+                }
+                self.wake(slot);
+                self.advance(self.now() + Duration::from_millis(wait))?;
+                verdict = self.check(invariant)?;
+            }
+            let has_asked = !std::mem::take(&mut self.serving).is_empty();
+            let why = match verdict {
+                _ if self.silent_worker.is_some() => continue,
                 Verdict::Violated(why) => why,
-                Verdict::Failed(why) if self.now().since(start) > BLOCKED => why,
+                Verdict::Failed(why) if !has_asked && self.now().since(start) > BLOCKED => why,
+                Verdict::Held if has_asked => {
+                    self.history.served_while_halted.insert(invariant.name.clone());
+                    continue;
+                }
                 _ => continue,
             };
             self.history.lapses.insert(invariant.name.clone(), (self.now(), why));
@@ -87,9 +127,17 @@ impl Driver<'_> {
         Ok(())
     }
 
+    /// Lets the node in a slot run for the current check, if it is a halted worker.
+    pub(super) fn wake(&mut self, slot: usize) {
+        let worker = slot.checked_sub(self.application.slot(0));
+        if worker.is_some_and(|it| self.halted.contains(&it) && self.serving.insert(it)) {
+            self.machines.control().resume(slot);
+        }
+    }
+
     /// Pauses the halted workers, including those that have just been started.
     pub(super) fn enforce_halts(&mut self) {
-        for worker in &self.halted {
+        for worker in self.halted.iter().filter(|it| !self.serving.contains(it)) {
             self.machines.control().pause(self.application.slot(*worker));
         }
     }

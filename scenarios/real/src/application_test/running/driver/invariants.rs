@@ -35,6 +35,7 @@ impl Driver<'_> {
     }
 
     fn evaluate(&mut self, invariant: &Invariant) -> Result<Verdict, RealError> {
+        self.silent_worker = None;
         let violation = match &invariant.test {
             Test::Command(words) => return self.check_command(words),
             Test::Answers(url) => self.unanswered(&invariant.name, url)?,
@@ -189,6 +190,7 @@ impl Driver<'_> {
         let silent = dialled.find(|slot| {
             *slot >= self.application.slot(0) && outcome.answers.get(slot) != Some(&true)
         });
+        self.silent_worker = silent;
         if let Some(slot) = silent.filter(|_| is_final && outcome.is_failure()) {
             let worker = self.application.node_name(slot);
             return Ok(Verdict::Violated(format!(
@@ -235,10 +237,14 @@ impl Driver<'_> {
         assertions.announce(&mut command);
         let process = self.spawn(self.operator(), &command, self.next_command)?;
         self.command = Some((process, Outcome::default()));
-        let deadline = self.now() + COMMAND_TIMEOUT;
-        while self.now() < deadline && self.command.as_ref().is_some_and(|it| it.1.status.is_none())
-        {
-            self.tick(deadline)?;
+        let start = self.now();
+        while self.command.as_ref().is_some_and(|it| it.1.status.is_none()) {
+            // A halted worker may wait forever for a change that is refused.
+            let limit = if self.serving.is_empty() { COMMAND_TIMEOUT } else { HTTP_TIMEOUT };
+            if self.now() >= start + limit {
+                break;
+            }
+            self.tick(start + limit)?;
         }
         self.machines.end(process);
         let mut outcome = self.command.take().map(|(_, outcome)| outcome).unwrap_or_default();

@@ -1,7 +1,8 @@
 //! Has a server reject a worker's request, just before it would read it.
 
 use super::Driver;
-use crate::application_test::observation::Route;
+use super::halts::Refusal;
+use crate::application_test::observation::{Party, Route};
 use crate::campaign::fault::Action;
 use crate::virtual_time::rejections::{apply, sender};
 use crate::virtual_time::wire::Edit;
@@ -22,6 +23,13 @@ impl Driver<'_> {
         {
             self.injector.record_hits(fault, 1);
             edit
+        } else if delivery.to_server
+            && route.party != Party::Worker
+            && (self.refusal == Refusal::Everything
+                || self.refusal == Refusal::Changes && decoder.changes_data(&delivery.bytes))
+        {
+            // What cannot be rejected is never read.
+            decoder.reject(&delivery.bytes).unwrap_or(Edit { bytes: Vec::new(), reply: None })
         } else {
             decoder.continue_rejection(sender(delivery), &delivery.bytes)?
         };

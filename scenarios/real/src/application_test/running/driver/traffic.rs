@@ -30,6 +30,9 @@ impl Driver<'_> {
             wall_time: self.machines.wall_time(),
             ..Stamp::default()
         };
+        if is_request && (role.is_none() || self.serving.contains(&worker)) {
+            self.wake(peer);
+        }
         match role {
             None => self.check_message(route, delivery, stamp),
             Some(_) if client != peer && peer < self.operator() => {

@@ -128,11 +128,17 @@ impl<'a> Driver<'a> {
         // A violation may be brief, so these checks do not wait for the grid.
         self.next_command = Start::AtOnce;
         let mut verdict = self.check(invariant)?;
-        if matches!(verdict, Verdict::Violated(_)) && !invariant.must_always_hold() {
+        // A fault may keep a worker from answering, which says nothing about the data.
+        let is_blind = |driver: &Self| invariant.may_be_watched() && driver.silent_worker.is_some();
+        if matches!(verdict, Verdict::Violated(_))
+            && !invariant.must_always_hold()
+            && !is_blind(self)
+        {
             verdict = self.check(invariant)?;
         }
         self.next_command = Start::Aligned;
         match verdict {
+            _ if is_blind(self) => {}
             Verdict::Violated(why) if invariant.may_be_watched() => {
                 self.history.lapses.insert(invariant.name.clone(), (self.now(), why));
             }
