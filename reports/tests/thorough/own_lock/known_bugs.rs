@@ -65,10 +65,17 @@ fn a_broken_promise_is_tied_to_the_kinds_of_fault_that_it_needs() {
                 pause = { target = \"client 1\", for = \"1ms\" }\n";
     let idle = Scenario::from_toml_for("late", text, &KnownLocks::builtin()).unwrap();
     scenario.faults.extend(idle.faults);
-    let without = with("no-sync", |locks| {
+    with("no-sync", |locks| {
         let lock = locks.entries()[0].build(&scenario);
-        let outcome = lock.run(&scenario, seed, Recording::Nothing);
-        Totals::examined(&*lock, &scenario, outcome).guarantees[&GUARANTEE].broken_without.clone()
+        let run = |scenario: &Scenario| lock.run(scenario, seed, Recording::Nothing);
+        let totals = Totals::examined(&*lock, &scenario, run(&scenario));
+        let counts = &totals.guarantees[&GUARANTEE].broken_without;
+        for kind in scenario.faults.iter().map(|fault| fault.kind.name()) {
+            let mut control = scenario.clone();
+            control.faults.retain(|fault| fault.kind.name() != kind);
+            let remains = run(&control).verdicts[&GUARANTEE].is_broken();
+            assert_eq!(counts[kind], u64::from(remains), "{kind}");
+        }
+        assert!(counts.values().any(|count| *count == 0), "{counts:?}");
     });
-    assert!(without["pause"] == 1 && without.values().any(|count| *count == 0), "{without:?}");
 }
