@@ -440,6 +440,7 @@ fn a_run_tells_its_story() {
                                                             another
     agreement          not-exercised   not promised         the servers replicated no decision
     linearizable       held            promised
+    never-wasted       held            promised
 
     goal reached: two clients contend for a lock
     goal reached: a lock is taken from a holder that still relies on it

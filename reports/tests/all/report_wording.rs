@@ -117,10 +117,10 @@ fn a_story_shows_that_peers_dropped_a_holder() {
 
 #[test]
 fn a_story_names_all_owners_behind_a_pooler() {
-    // A second owner is added at 1.457 s.
+    // A second owner is added at 1.460 s.
     let story = story("pooler-strands-a-lock", "postgres");
-    assert!(!story.contains("c3 has owned it since 1.457 s"), "{story}");
-    assert!(story.contains("2.135 s c2 requests L1; its owners are c2 and c3"), "{story}");
+    assert!(!story.contains("c3 has owned it since 1.460 s"), "{story}");
+    assert!(story.contains("2.140 s c2 requests L1; its owners are c2 and c3"), "{story}");
 }
 
 #[test]

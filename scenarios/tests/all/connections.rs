@@ -34,7 +34,7 @@ fn the_storage_gets_a_write_after_the_partition() {
 /// The first renewal is due 10 s into a lease of 30 s. TCP tries it again 12.6 s and 25.4 s later.
 #[test]
 fn a_product_backs_off_for_longer_than_the_partition() {
-    let text = "lock.timeouts = 'product'
+    let text = "lock.redisson.timeouts = 'product'
         heal_at = '60s'
         workload.hold = '50s'
         [[fault]]

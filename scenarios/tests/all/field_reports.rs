@@ -115,7 +115,8 @@ fn an_aborted_job_is_not_a_success() {
 fn consul_clients_wait_out_the_lock_delay() {
     for run in runs(&report!("consul-lock-delay", "consul"), "consul") {
         assert!(run.goals.contains(&Goal::LeaseExpiredUnderHolder));
-        assert_eq!(violations(&run), []);
+        // The lock stays unused during the delay, as Consul intends.
+        assert_eq!(violations(&run), [locklab_contract::contract::Guarantee::NeverWasted]);
     }
 }
 

@@ -89,6 +89,7 @@ aged = true
 sections = 7
 
 [network]
+transport = "connections"
 delay = { log-normal = { median = "2ms", sigma_percent = 40, max = "80ms" } }
 loss_percent = 1
 duplicate_percent = 2

@@ -198,7 +198,7 @@ impl World {
     }
 
     /// Drops the messages and acknowledgements that are in flight on links that have just been cut.
-    /// Returns the number of messages.
+    /// Returns their number.
     pub(super) fn cut_connections(&mut self, is_cut: impl Fn(usize, usize) -> bool) -> u64 {
         let mut dropped = 0;
         for id in self.connections.ids() {
@@ -212,6 +212,7 @@ impl World {
                 && is_cut(to, from)
                 && self.now < arrived + self.links.quality(to, from).delay.plain()
             {
+                dropped += 1;
                 self.stall(id, arrived);
             }
         }

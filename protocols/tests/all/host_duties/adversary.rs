@@ -89,6 +89,7 @@ impl<P: Protocol> Adversary<P> {
                 let envelope = self.in_flight.swap_remove(index.index(self.in_flight.len()));
                 self.deliver(envelope);
             }
+            Move::DeliverCopy(_) if self.protocol.needs_connections() => {}
             Move::DeliverCopy(index) if !self.in_flight.is_empty() => {
                 self.deliver(index.get(&self.in_flight).clone());
             }

@@ -1,6 +1,7 @@
 //! Upgrades the load reports that earlier releases wrote.
 //!
 //! Their hash has no version. It covers the scenario's prose, and keys that have since been renamed.
+//! It has no `transport`.
 
 use super::LoadReport;
 use crate::report::ScenarioHash;
@@ -47,7 +48,13 @@ pub fn adopt_hash(baseline: &mut LoadReport, scenario: &Scenario) -> Option<Stri
 }
 
 fn unversioned_hash(scenario: &Scenario) -> ScenarioHash {
-    let mut text = scenario.to_toml();
+    let transport = serde_json::json!(scenario.network.transport);
+    let transport = format!("[network]\ntransport = {transport}\n");
+    // A table that has only tables in it has no header.
+    let mut text = scenario
+        .to_toml()
+        .replace(&format!("{transport}\n"), "")
+        .replace(&transport, "[network]\n");
     let document = text.clone();
     let document = DeTable::parse(&document).expect("it was just written");
     let mut keys = Vec::new();
