@@ -160,11 +160,11 @@ impl World {
         match payload {
             Payload::Message(body) if self.connections[id.peer()].state == State::Open => {
                 self.connections[id.peer()].last_heard = self.now;
-                if !self.acknowledge(id) {
+                self.arrive(from, to, body, sent);
+                // A fault that this step triggers comes before the acknowledgement.
+                if self.connections[id].flight == flight && !self.acknowledge(id) {
                     self.stall(id, sent);
                 }
-                self.connections.free_if_finished(id);
-                self.arrive(from, to, body, sent);
             }
             payload => self.arrives_at_the_end(id, Segment { payload, sent }),
         }
@@ -210,6 +210,7 @@ impl World {
                 self.lose_flight(id);
             } else if in_flight == 0
                 && is_cut(to, from)
+                && arrived < self.now
                 && self.now < arrived + self.links.quality(to, from).delay.plain()
             {
                 dropped += 1;
