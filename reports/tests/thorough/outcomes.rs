@@ -225,12 +225,12 @@ fn a_report_without_searches_calls_nothing_safe() {
 
 #[test]
 fn only_needs_the_other_locks_to_be_safe() {
-    let sentence = "ttl is unsafe without fencing when a clock jumps";
+    let sentence = "raft stops granting when a server loses its disk";
     let mut results = REFERENCE.clone();
     let page = |it: &Report| locklab_formats::markdown::markdown(it, &[]);
     assert!(page(&results).contains(&format!("Only {sentence}")));
     let mut evidence = results.searches.iter_mut().flat_map(|it| &mut it.evidence);
-    let other = evidence.find(|it| it.protocol == "two-phase" && it.row == Question::ClockJumps);
+    let other = evidence.find(|it| it.protocol == "two-phase" && it.row == Question::ServerLosesDisk);
     other.expect("a cell").affected_runs = 1;
     assert!(
         page(&results).contains(sentence) && !page(&results).contains(&format!("Only {sentence}"))
@@ -257,7 +257,9 @@ fn every_format_begins_with_the_table_and_unexpected_results_follow_it() {
 #[test]
 fn a_scenario_excludes_a_compared_lock_only_for_a_missing_capability() {
     let locks = built_in(&["ttl", "two-phase", "raft"]);
-    for scenario in catalogue::guests::catalogue_for(&locks) {
+    let scenarios = catalogue::guests::catalogue_for(&locks).into_iter();
+    // An `order-` scenario is derived from the settings of one lock.
+    for scenario in scenarios.filter(|it| !it.name.starts_with("order-")) {
         let (running, excluded): (Vec<_>, Vec<_>) =
             locks.entries().iter().partition(|lock| scenario.is_for(&*lock.build(&scenario)));
         for lock in excluded.into_iter().filter(|_| !running.is_empty()) {

@@ -6,7 +6,7 @@
 //! run, and each step must send and report the same. So the two hosts agree on what a node is
 //! handed, on what a crash leaves of it, and on what a network may do.
 //!
-//! Left out is what the model does not have: disks that lie or are wiped, and operators. Leases end by the
+//! Left out is what the model does not have: connections, disks that lie or are wiped, and operators. Leases end by the
 //! monotonic clock, for what a wall clock shows cannot be seen from outside. The model's clocks
 //! show the seconds that client-go wrote during the run. `ilock` keeps readings that no message
 //! reveals, so it runs with frozen wall clocks.
@@ -28,6 +28,7 @@ use locklab_scenarios::scenario::{Scenario, at};
 use locklab_scenarios::search::draw;
 use locklab_sim as sim;
 use locklab_sim::fault::{ClockFreeze, DiskLoss, Fault, FaultDuration, FaultSpec, Target};
+use locklab_sim::network::Transport;
 use locklab_sim::outcome::{TraceEntry, TraceEvent};
 use locklab_sim::{Plan, Recording};
 use std::collections::{BTreeMap, BTreeSet};
@@ -328,6 +329,21 @@ fn freeze_wall_clocks(scenario: &mut Scenario) {
     scenario.faults.insert(0, Fault { when: at(Duration::ZERO), kind: freeze.into() });
 }
 
+/// The database locks always use connections. Their probes are no steps, and a run is followed only
+/// until a node learns that a connection has ended.
+fn leave_out_connections(trace: &mut Vec<TraceEntry>) {
+    let is = |entry: &TraceEntry, name: &str| match &entry.what {
+        TraceEvent::Sent { message, .. } | TraceEvent::Delivered { message, .. } => {
+            message.starts_with(name)
+        }
+        _ => false,
+    };
+    let is_delivered = |entry: &TraceEntry| matches!(entry.what, TraceEvent::Delivered { .. });
+    let end = trace.iter().position(|entry| is_delivered(entry) && is(entry, "Disconnected("));
+    trace.truncate(end.unwrap_or(usize::MAX));
+    trace.retain(|entry| !is(entry, "KeepAlive") && !is(entry, "Disconnected("));
+}
+
 /// Follows random runs of a lock.
 fn is_on_its_path(lock: &Description) {
     let builtin = Registry::builtin();
@@ -343,6 +359,7 @@ fn is_on_its_path(lock: &Description) {
         // For a model each outcome of a draw is a way of its own, and Zipf's law draws from many.
         scenario.workload.choice = LockDistribution::Uniform;
         scenario.workload.arrivals = Arrivals::Closed;
+        scenario.network.transport = Transport::Datagrams;
         let is_frozen = lock.name == FROZEN;
         if is_frozen {
             freeze_wall_clocks(&mut scenario);
@@ -354,6 +371,7 @@ fn is_on_its_path(lock: &Description) {
                 sim::Simulator::of_erased(&protocol).run(&plan, number, Recording::Everything);
             // Healing restarts the clocks.
             outcome.trace.retain(|entry| !is_frozen || entry.at < Time::ZERO + plan.heal_at);
+            leave_out_connections(&mut outcome.trace);
             let followed = follow(&protocol, &plan, &outcome.trace, &mut looked);
             followed.unwrap_or_else(|error| panic!("scenario {number}: {error}"));
         }

@@ -102,7 +102,7 @@ fn inner_grants_serve_no_arrival() {
         ("deep.toml", deep),
         ("few.toml", "name = 'few'\n[workload]\nsections = 5"),
     ]);
-    here.says("load curator --scenario deep.toml --seeds 1 --rate 100", 0, "100 29 %");
+    here.says("load curator --scenario deep.toml --seeds 1 --rate 100", 0, "100 30 %");
     here.says("load curator --scenario few.toml", 2, "`sections`");
 }
 

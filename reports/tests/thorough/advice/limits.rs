@@ -154,7 +154,8 @@ fn a_restart_is_observed_until_the_new_leader_expires_the_session() {
 fn a_partition_can_delay_a_release_until_the_next_holder_has_the_lock() {
     assert!(violation("kubernetes-lease", Hazard::Partition, 33.48, 23.5, 0.215).is_some());
     assert!(violation("kubernetes-lease", Hazard::Partition, 15.0, 10.0, 0.01).is_some());
-    // The release times out after 10 s, before another candidate can take over.
-    assert_eq!(violation("kubernetes-lease", Hazard::Partition, 15.0, 4.0, 0.01), None);
+    // The release times out after 10 s, before another candidate can take over. Only a late grant is left.
+    let found = violation("kubernetes-lease", Hazard::Partition, 15.0, 4.0, 0.01);
+    assert!(found.as_ref().is_some_and(|it| it.ends_with("during an acquire")), "{found:?}");
     assert_eq!(violation("redis-py", Hazard::Partition, 15.0, 5.0, 0.01), None);
 }

@@ -52,7 +52,7 @@ pub(crate) fn first_steps(protocol: Erased) -> FirstSteps {
                     answers.push(Input::Clock(clock, Reading(step * 1_000_000_000)));
                 }
                 Effect::Draw(_) => answers.push(Input::Drawn(0)),
-                Effect::Sync | Effect::Notify(_) => {}
+                Effect::Sync | Effect::Notify(_) | Effect::Close(..) => {}
             }
         }
         answers.into_iter().rev().for_each(|answer| inputs.push_front((node, answer)));

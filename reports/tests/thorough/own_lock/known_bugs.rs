@@ -41,12 +41,12 @@ fn a_known_bug_of_a_search_covers_only_its_own_kinds_of_fault() {
 
 #[test]
 fn a_pause_beyond_the_promise_does_not_excuse_a_bug_after_a_crash() {
-    let (mut scenario, seed) = (NO_SYNC[0].scenario.clone(), NO_SYNC[0].seed);
     let text = "name = \"pause\"\n[[fault]]\nwhen = { event = \"checked\" }\n\
                 pause = { target = \"subject\", for = \"25s\" }\n";
     let pause = Scenario::from_toml_for("pause", text, &KnownLocks::builtin()).unwrap();
-    scenario.faults.extend(pause.faults);
-    let cause = |mistake| {
+    let cause = |mistake, failure: &Failure| {
+        let (mut scenario, seed) = (failure.scenario.clone(), failure.seed);
+        scenario.faults.extend(pause.faults.clone());
         with(mistake, |locks| {
             let lock = locks.entries()[0].build(&scenario);
             assert!(!promised(&*lock, &scenario).contains(&GUARANTEE));
@@ -55,7 +55,10 @@ fn a_pause_beyond_the_promise_does_not_excuse_a_bug_after_a_crash() {
             (counts.broken, counts.first_cause)
         })
     };
-    assert_eq!([cause("none"), cause("no-sync")], [(1, Cause::Scenario), (1, Cause::NotTheFault)]);
+    // The pause must break the correct lock too.
+    let failure = NO_SYNC.iter().find(|it| cause("none", it).0 == 1).expect("such a run");
+    let causes = [cause("none", failure), cause("no-sync", failure)];
+    assert_eq!(causes, [(1, Cause::Scenario), (1, Cause::NotTheFault)]);
 }
 
 #[test]

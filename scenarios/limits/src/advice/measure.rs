@@ -302,7 +302,7 @@ impl<'a> Subject<'a> {
     fn outcome(&self, hazard: Hazard, fenced: bool) -> FaultOutcome {
         match self.search.violation(hazard) {
             Ok(Some(witness)) => {
-                let only_if_long = !fenced && witness.trial.is_longer_than(BRIEF);
+                let only_if_long = !fenced && witness.trial.needs_longer_than(BRIEF);
                 FaultOutcome::Unsafe { run: counterexample(self.entry, &witness), only_if_long }
             }
             // A database with a replica promises nothing where a fault might promote the replica. That

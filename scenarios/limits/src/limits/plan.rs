@@ -436,8 +436,13 @@ impl Planner {
         match injection {
             _ if position == Position::BeforeRelease => vec![self.window() + lease / 2],
             _ if position == Position::BeforeQueue => vec![self.window()],
-            // The lease ends just before the job does, or before it begins.
-            HeldGrant => vec![lease.saturating_sub(self.job * 9 / 10).max(SECOND), self.window()],
+            // The lease ends just before the job does, or before it begins. The first size is
+            // the least, in case the client waits for a reply only a little longer than that.
+            HeldGrant => {
+                let overrun = (self.job / 10).min(self.delays.1 * 8 + lease / 200);
+                let ends_early = |by| (lease + by).saturating_sub(self.job).max(SECOND);
+                vec![ends_early(overrun), ends_early(self.job / 10), self.window()]
+            }
             MemberRestart => vec![self.window()],
             _ if matches!(position, Position::Request(_)) => {
                 [SECOND, self.window()].into_iter().chain(between).collect()

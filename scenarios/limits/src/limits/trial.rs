@@ -282,6 +282,19 @@ impl Trial {
         self.size > time && self.entry().2.contains("{}")
     }
 
+    /// Returns true if no fault that lasts only this long can have the same effect. TCP doubles its
+    /// retransmission timeout, so a partition can hold back a grant for twice its own length.
+    pub(crate) fn needs_longer_than(&self, time: Duration) -> bool {
+        let is_cut = matches!(self.injection, Injection::HeldGrant | Injection::HolderCut);
+        self.is_longer_than(if is_cut && self.is_during_acquire() { time * 2 } else { time })
+    }
+
+    /// The search of a library has no early waiter, and times every fault from the request.
+    fn is_during_acquire(&self) -> bool {
+        let is_of_library = self.timing.rival.is_some() && self.timing.early.is_none();
+        self.timing.request.is_some() && !is_of_library
+    }
+
     /// Describes the fault in a clause, such as "the holder pauses for 20.1 s".
     pub fn describe(&self) -> String {
         let fault = self.entry().2.replace("{}", &span(self.size));
@@ -290,10 +303,10 @@ impl Trial {
                 format!("a job of {} {fault}", span(self.timing.job))
             }
             Some(stall) => format!("{fault} while the holder is paused for {}", span(stall)),
-            None if let Some(offset) = self.timing.rival.and(self.timing.request) => {
+            None if self.is_during_acquire() => format!("{fault} during an acquire"),
+            None if let Some(offset) = self.timing.request => {
                 format!("{fault}, {} after the lock is requested", span(offset))
             }
-            None if self.timing.request.is_some() => format!("{fault} during an acquire"),
             None if self.timing.queued_job.is_some() => {
                 format!("{fault} while {CROWD} clients wait")
             }

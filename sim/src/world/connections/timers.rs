@@ -75,10 +75,17 @@ impl World {
         }
     }
 
-    /// Makes every stalled end retransmit now, and without backoff from now on.
+    /// Makes every stalled end retransmit now, and without backoff from now on. A retransmission
+    /// also overtakes what a fault has delayed.
     pub(in crate::world) fn heal_connections(&mut self) {
         self.connections.are_healed = true;
         for id in self.connections.ids() {
+            let ((from, to), end) = (self.connections.slots(id), &self.connections[id]);
+            let resent = self.now + tcp::backoff(true, 0);
+            let is_late = end.last_arrival > resent + self.links.quality(from, to).delay.plain();
+            if is_late && end.in_flight > 0 && end.state != State::Closed {
+                self.lose_flight(id);
+            }
             if let Some(Stall { timer, .. }) = self.connections[id].stall {
                 self.queue.push(self.now, Next::Retransmit { end: id, timer });
             }
