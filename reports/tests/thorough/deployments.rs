@@ -247,18 +247,17 @@ fn all_commands_start_from_the_same_file() {
 }
 
 #[test]
-fn the_limits_include_a_write_that_the_next_holder_overtakes() {
+fn the_next_holder_does_not_overtake_the_last_write_of_a_raft_client() {
     let project = Project::new();
-    // The client uses 24 s of its lease, and renews every 10 s.
-    let lease = project.lease("raft --leases 30s");
-    assert_eq!(seconds(lease.tolerates), 13);
-    assert!(project.replay(&lease.replay.unwrap()).contains("no-lost-update violated"));
-    assert_eq!(seconds(project.lease("ttl-watchdog --leases 30s").tolerates), 19);
-    let partition = |lock| {
+    // Both clients renew every 10 s, and let the lease run out if they cannot.
+    for lock in ["raft", "ttl-watchdog"] {
+        let lease = project.lease(&format!("{lock} --leases 30s"));
+        assert_eq!(seconds(lease.tolerates), 19, "{lock}");
+        assert!(project.replay(&lease.replay.unwrap()).contains("no-lost-update violated"));
+    }
+    for lock in ["raft", "two-phase"] {
         let choice = project.page(&format!("choose --impact waste --have {lock} --json"));
-        serde_json::from_str::<Value>(&choice).unwrap()["candidates"][0]["partition"].clone()
-    };
-    let story = project.replay(partition("raft")["run"]["replay"].as_str().unwrap());
-    assert!(story.contains("no-lost-update violated"), "{story}");
-    assert_eq!(partition("two-phase")["verdict"], "safe");
+        let choice: Value = serde_json::from_str(&choice).unwrap();
+        assert_eq!(choice["candidates"][0]["partition"]["verdict"], "safe", "{lock}");
+    }
 }

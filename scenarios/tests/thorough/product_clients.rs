@@ -42,7 +42,9 @@ const PRODUCT_TIMEOUTS: &str = "timeouts = 'product'";
 
 #[test]
 fn a_client_that_waits_for_a_grant_does_not_take_the_expired_key_again() {
-    let late = [("0s", "cut = { from = 'servers', to = 'client 1', one_way = true, for = '13s' }")];
+    // The cut begins once the connection is open.
+    let cut = "cut = { from = 'servers', to = 'client 1', one_way = true, for = '12s' }";
+    let late = [("1000100us", cut)];
     let pair = Pair { settings: "", job: "5s", second_arrives: "14s", faults: &late };
     for name in ["redis", "ioredis", "azure-blob-lease", "node-redlock"] {
         assert!(pair.overlaps(name), "{name}");

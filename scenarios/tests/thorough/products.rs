@@ -44,6 +44,11 @@ pub(crate) fn violates(text: &str, name: &str, guarantee: Guarantee) -> bool {
     })
 }
 
+/// Returns the scenario on datagrams, where a cut discards a message instead of delaying it.
+pub(crate) fn on_datagrams(text: &str) -> String {
+    format!("{text}\n[network]\ntransport = 'datagrams'")
+}
+
 /// Returns a scenario without a fence, with these settings, job length and fault.
 pub(crate) fn scenario(settings: &str, hold: &str, fault: &str) -> String {
     format!(

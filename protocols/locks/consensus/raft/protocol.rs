@@ -88,10 +88,16 @@ impl Protocol for Raft {
 
     fn promises(&self) -> Vec<Promise> {
         let promises = self.settings.promises(self.servers);
+        let settings = &self.settings;
         // A lock delay keeps a lock free on purpose, and a blocking query can sleep through a release.
-        match self.settings.lock_delay.is_zero() && !self.settings.blocking_queries {
-            true => promises.and_never_wasted(&[]),
-            false => promises,
+        let waits_by_design = !settings.lock_delay.is_zero() || settings.blocking_queries;
+        // These clients can own a lock for many round trips before they reach a server again.
+        let reconnects_slowly = settings.reconnect_backoff.is_some()
+            || settings.heartbeat_interval.is_some()
+            || settings.handshakes;
+        match waits_by_design || reconnects_slowly {
+            true => promises,
+            false => promises.and_never_wasted(&[]),
         }
     }
 

@@ -89,7 +89,11 @@ impl PlainClient {
         match timer {
             Timer::Repeat(..) if awaits_reply && !driver.is_reset => return false,
             Timer::Repeat(..) if self.settings.leaks_holds() => self.give_up(lock, fx),
-            Timer::Repeat(..) => self.replace_request(lock, fx),
+            Timer::Repeat(..) => {
+                // A request that still waits for its connection to open is never sent.
+                fx.close(self.server, 0);
+                self.replace_request(lock, fx);
+            }
             // A request that was just sent gets one round trip, however short `reply_timeout` is.
             Timer::GiveUp(..) if awaits_reply || copies == 1 && !driver.is_overdue => {
                 self.claim(lock).driver.is_overdue = true;

@@ -65,7 +65,7 @@ fn shedlock_skips_a_job_if_a_restart_outlasts_the_pools_timeout() {
 #[test]
 fn a_late_grant_reaches_an_instance_whose_own_packets_are_held_up() {
     let faults = [
-        ("0s", "cut = { from = 'servers', to = 'client 1', one_way = true, for = '9s' }"),
+        ("1000100us", "cut = { from = 'servers', to = 'client 1', one_way = true, for = '8s' }"),
         ("2s", "delay = { from = 'client 1', to = 'servers', by = '20s', for = '20s' }"),
     ];
     let text = two_jobs("", [("1s", "4s"), ("3s", "4s")], &faults);
@@ -80,8 +80,8 @@ fn a_retransmitted_lock_statement_that_was_denied_does_not_run_the_job() {
                 [workload]\narrivals = { scheduled = '10s' }\nhold = '5ms'\n\
                 [[fault]]\nwhen = '9s'\n\
                 delay = { from = 'client 2', to = 'servers', by = '50ms', for = '4s' }\n\
-                [[fault]]\nwhen = '9s'\n\
-                cut = { from = 'servers', to = 'client 2', one_way = true, for = '2s' }";
+                [[fault]]\nwhen = '10001ms'\n\
+                cut = { from = 'servers', to = 'client 2', one_way = true, for = '1s' }";
     assert!(!violates(text, "shedlock", NoDoubleRun));
 }
 
