@@ -104,10 +104,7 @@ impl AnyLock for HostedLock {
         }
         let run = |record: Recording<'_>| {
             let mut outcome = self.execute(scenario, seed, !matches!(record, Recording::Nothing));
-            if let Recording::Streamed(listener) = record {
-                let trace = std::mem::take(&mut outcome.trace);
-                let _complete = trace.into_iter().try_for_each(listener);
-            }
+            record.stream_trace_of(&mut outcome);
             outcome
         };
         let mut outcome = run(record);

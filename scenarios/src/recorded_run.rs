@@ -2,11 +2,14 @@
 //!
 //! Stories, timelines and trace files need every event of a run, and one simulated hour of a busy
 //! lock produces about a gigabyte. Runs are deterministic, so only short traces are stored
-//! ([`MAX_KEPT`]). A long run is executed again for each output.
+//! ([`MAX_KEPT`]). Of a longer run, only the events that are not [routine](TraceEntry::is_routine)
+//! are stored, if they fit. The run is executed again for each output that needs more.
 
-use locklab_sim::outcome::{TraceEntry, TraceEvent};
+use locklab_contract::time::Time;
+use locklab_sim::outcome::TraceEntry;
+use locklab_sim::trace::Routine;
 use locklab_sim::{Recording, RunOutcome};
-use std::ops::ControlFlow;
+use std::ops::{ControlFlow, RangeInclusive};
 
 /// The memory limit, in bytes, for a run's stored trace and for its undecided story lines. It is
 /// enough for every built-in scenario.
@@ -20,7 +23,18 @@ pub trait RecordedRun {
     /// Passes every event to the listener.
     fn for_each_event(&self, listener: &mut dyn FnMut(&TraceEntry));
 
-    /// Returns true if its trace is in memory. Otherwise, build nothing whose size grows with the
+    /// Passes the events to the listener, but may omit routine ones outside these ordered periods.
+    /// Returns the number of sent messages that were omitted between two periods.
+    fn for_each_event_thinned(
+        &self,
+        _periods: Vec<RangeInclusive<Time>>,
+        listener: &mut dyn FnMut(&TraceEntry),
+    ) -> u64 {
+        self.for_each_event(listener);
+        0
+    }
+
+    /// Returns true if its whole trace is in memory. Otherwise, build nothing whose size grows with the
     /// run.
     fn is_kept(&self) -> bool;
 }
@@ -44,25 +58,65 @@ impl RecordedRun for RunOutcome {
 pub struct RepeatableRun<'a> {
     /// The outcome, without its trace.
     outcome: RunOutcome,
-    /// The trace, or empty if it is too long to store.
-    trace: Vec<TraceEntry>,
+    stored: StoredTrace,
     play: Box<dyn Fn(Recording<'_>) -> RunOutcome + 'a>,
+}
+
+/// As much of a trace as fits in [`MAX_KEPT`].
+#[derive(Default)]
+struct StoredTrace {
+    extent: Extent,
+    events: Vec<TraceEntry>,
+    size: usize,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+enum Extent {
+    #[default]
+    Whole,
+    WithoutRoutine,
+    Nothing,
+}
+
+impl StoredTrace {
+    fn push(&mut self, event: TraceEntry) -> ControlFlow<()> {
+        if self.extent == Extent::Whole || !event.is_routine() {
+            self.size += event.size();
+            self.events.push(event);
+        }
+        if self.size > MAX_KEPT && self.extent == Extent::Whole {
+            self.extent = Extent::WithoutRoutine;
+            self.events.retain(|event| !event.is_routine());
+            self.size = self.events.iter().map(TraceEntry::size).sum();
+        }
+        if self.size > MAX_KEPT {
+            *self = Self { extent: Extent::Nothing, ..Self::default() };
+            return ControlFlow::Break(());
+        }
+        ControlFlow::Continue(())
+    }
 }
 
 impl<'a> RepeatableRun<'a> {
     /// Executes a run. `play` must give the same result each time.
     pub fn new(play: impl Fn(Recording<'_>) -> RunOutcome + 'a) -> Self {
-        let (mut trace, mut size) = (Vec::new(), 0);
-        let outcome = play(Recording::Streamed(&mut |event| {
-            size += size_of_event(&event);
-            if size > MAX_KEPT {
-                trace = Vec::new();
-                return ControlFlow::Break(());
-            }
-            trace.push(event);
+        let mut stored = StoredTrace::default();
+        let outcome =
+            play(Recording::Thinned(Routine::UpTo(MAX_KEPT), &mut |event| stored.push(event)));
+        Self { outcome, stored, play: Box::new(play) }
+    }
+
+    /// Like [`new`](Self::new), but stores no trace, for a caller that needs only the outcome.
+    pub fn untraced(play: impl Fn(Recording<'_>) -> RunOutcome + 'a) -> Self {
+        let stored = StoredTrace { extent: Extent::Nothing, ..StoredTrace::default() };
+        Self { outcome: play(Recording::Nothing), stored, play: Box::new(play) }
+    }
+
+    fn repeat(&self, routine: Routine, listener: &mut dyn FnMut(&TraceEntry)) -> RunOutcome {
+        (self.play)(Recording::Thinned(routine, &mut |event| {
+            listener(&event);
             ControlFlow::Continue(())
-        }));
-        Self { outcome, trace, play: Box::new(play) }
+        }))
     }
 }
 
@@ -72,28 +126,25 @@ impl RecordedRun for RepeatableRun<'_> {
     }
 
     fn for_each_event(&self, listener: &mut dyn FnMut(&TraceEntry)) {
-        if self.is_kept() {
-            return self.trace.iter().for_each(listener);
+        match self.is_kept() {
+            true => self.stored.events.iter().for_each(listener),
+            false => drop(self.repeat(Routine::All, listener)),
         }
-        (self.play)(Recording::Streamed(&mut |event| {
-            listener(&event);
-            ControlFlow::Continue(())
-        }));
+    }
+
+    fn for_each_event_thinned(
+        &self,
+        periods: Vec<RangeInclusive<Time>>,
+        listener: &mut dyn FnMut(&TraceEntry),
+    ) -> u64 {
+        if self.is_kept() || self.stored.extent == Extent::WithoutRoutine && periods.is_empty() {
+            self.stored.events.iter().for_each(listener);
+            return 0;
+        }
+        self.repeat(Routine::Within(periods), listener).omitted_messages
     }
 
     fn is_kept(&self) -> bool {
-        !self.trace.is_empty()
+        self.stored.extent == Extent::Whole
     }
-}
-
-/// The memory that an event takes, in bytes.
-fn size_of_event(event: &TraceEntry) -> usize {
-    let text = match &event.what {
-        TraceEvent::Sent { message: text, .. }
-        | TraceEvent::Delivered { message: text, .. }
-        | TraceEvent::Fired { timer: text, .. }
-        | TraceEvent::FaultBegins { what: text, .. } => text.capacity(),
-        TraceEvent::Seen(_) | TraceEvent::Lead { .. } | TraceEvent::FaultEnds { .. } => 0,
-    };
-    size_of::<TraceEntry>() + text
 }

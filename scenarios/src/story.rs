@@ -100,8 +100,10 @@ pub fn write_each_line(
     within: RangeInclusive<Time>,
     tell: &mut dyn FnMut(StoryLine),
 ) {
+    let shown_in_full = (detail == StoryDetail::Everything).then(|| within.clone());
     let mut writer = writer::StoryWriter::new(run.outcome(), detail, within, tell);
-    run.for_each_event(&mut |event| writer.observe(event.at, &event.what));
+    let periods = Vec::from_iter(shown_in_full);
+    run.for_each_event_thinned(periods, &mut |event| writer.observe(event.at, &event.what));
     writer.finish();
 }
 

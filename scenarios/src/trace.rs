@@ -34,7 +34,7 @@ pub fn write(
     to: &mut impl Write,
 ) -> io::Result<()> {
     let mut written = Ok(());
-    run.for_each_event(&mut |event| {
+    run.for_each_event_thinned(vec![within.clone()], &mut |event| {
         if written.is_ok() && within.contains(&event.at) {
             written = write_line(event, to);
         }

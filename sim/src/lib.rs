@@ -58,6 +58,6 @@ pub use after_pause::AfterPause;
 pub use budget::min_memory;
 pub use outcome::RunOutcome;
 pub use plan::Plan;
-pub use run::{Recording, Simulator, record_schedule, replay, run};
+pub use run::{Recording, Simulator, TraceListener, record_schedule, replay, run};
 pub use schedule::Schedule;
 pub use stop::{resume_runs, runs_are_stopped, stop_all_runs};

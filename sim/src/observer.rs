@@ -6,9 +6,11 @@ use crate::budget::memory_of;
 use crate::coverage::CoverageRecorder;
 use crate::fault::Fault;
 use crate::measures::Measures;
-use crate::outcome::{Hits, RunOutcome, Situation, TraceEntry, TraceEvent, ineffective_fault};
+use crate::outcome::{
+    Fate, Hits, RunOutcome, Situation, TraceEntry, TraceEvent, ineffective_fault,
+};
 use crate::plan::Plan;
-use crate::trace::Trace;
+use crate::trace::{LATE, Trace};
 use crate::updates::UpdateCounter;
 use locklab_contract::application::{Arrivals, Purpose};
 use locklab_contract::contract::{
@@ -295,6 +297,21 @@ impl Observer {
         self.trace.is_some()
     }
 
+    /// Returns true if the trace wants a message that is sent now, with this fate.
+    #[inline]
+    pub(crate) fn traces_sending(&mut self, at: Time, fate: Fate) -> bool {
+        let wants =
+            |it: &mut Trace| !matches!(fate, Fate::Arrives(_)) || it.wants_routine(at, true);
+        self.trace.as_mut().is_some_and(wants)
+    }
+
+    /// Returns true if the trace wants a node's input: a message that was sent then, or a timer.
+    #[inline]
+    pub(crate) fn traces_input(&mut self, at: Time, sent: Time) -> bool {
+        let wants = |it: &mut Trace| at.since(sent) >= LATE || it.wants_routine(at, false);
+        self.trace.as_mut().is_some_and(wants)
+    }
+
     /// Not inlined, because most runs record no trace.
     #[inline(never)]
     fn record_now(&mut self, at: Time, what: impl FnOnce() -> TraceEvent) {
@@ -381,6 +398,7 @@ impl Observer {
             measures: self.measures,
             hits,
             coverage: self.watched.coverage(),
+            omitted_messages: self.trace.as_ref().map_or(0, Trace::omitted_messages),
             trace: self.trace.map(Trace::finish).unwrap_or_default(),
         }
     }

@@ -34,6 +34,9 @@ pub struct RunOutcome {
     pub coverage: Coverage,
     /// The events of the run if a trace was requested, and empty otherwise.
     pub trace: Vec<TraceEntry>,
+    /// The number of sent messages that the trace omits between the periods of
+    /// [`Routine::Within`](crate::trace::Routine::Within).
+    pub omitted_messages: u64,
 }
 
 /// The effect of one fault of the plan.

@@ -9,7 +9,7 @@ use crate::plan::Plan;
 use crate::runtime;
 use crate::schedule::Schedule;
 use crate::survey::Survey;
-use crate::trace::Trace;
+use crate::trace::{Routine, Trace};
 use crate::world::World;
 use locklab_contract::contract::{Erased, Protocol};
 use locklab_contract::system::SystemBuilder;
@@ -26,7 +26,21 @@ pub enum Recording<'a> {
     Everything,
     /// Streams each event to this listener, in order, using constant memory. The listener can stop
     /// the recording.
-    Streamed(&'a mut dyn FnMut(TraceEntry) -> ControlFlow<()>),
+    Streamed(TraceListener<'a>),
+    /// Like `Streamed`, but the run may omit the routine events that are not asked for.
+    Thinned(Routine, TraceListener<'a>),
+}
+
+/// Receives the events of a run.
+pub type TraceListener<'a> = &'a mut dyn FnMut(TraceEntry) -> ControlFlow<()>;
+
+impl Recording<'_> {
+    /// Moves the trace of a finished run to the listener, if there is one.
+    pub fn stream_trace_of(self, outcome: &mut RunOutcome) {
+        if let Self::Streamed(listener) | Self::Thinned(_, listener) = self {
+            let _complete = std::mem::take(&mut outcome.trace).into_iter().try_for_each(listener);
+        }
+    }
 }
 
 /// Simulates one run. The same protocol, plan and seed always give the same outcome.
@@ -131,7 +145,10 @@ impl Simulator {
             Recording::Nothing => ended(self.spawn(plan, seed, None, rngs)),
             Recording::Everything => ended(self.spawn(plan, seed, Some(Trace::kept()), rngs)),
             Recording::Streamed(listener) => {
-                let (trace, batches) = Trace::streamed();
+                self.execute(plan, seed, Recording::Thinned(Routine::All, listener), rngs)
+            }
+            Recording::Thinned(routine, listener) => {
+                let (trace, batches) = Trace::streamed(routine);
                 let run = self.spawn(plan, seed, Some(trace), rngs);
                 // The loop owns the receiver, so the run notices when the loop ends.
                 for event in batches.into_iter().flatten() {

@@ -4,7 +4,13 @@
 //! receives events in batches on the calling thread, through a bounded channel, and each batch is
 //! dropped after use.
 
+mod routine;
+
+pub use routine::{LATE, Routine};
+
 use crate::outcome::TraceEntry;
+use locklab_contract::time::Time;
+use routine::RoutineFilter;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 /// The number of events per batch. Sending them one by one would cost more than the run.
@@ -29,22 +35,35 @@ pub struct Trace {
     /// The events not yet sent to the listener, or all events if there is no listener.
     events: Vec<TraceEntry>,
     listener: Option<SyncSender<Vec<TraceEntry>>>,
+    routine: RoutineFilter,
 }
 
 impl Trace {
     /// Creates a trace that keeps every event.
     pub fn kept() -> Self {
-        Self { events: Vec::new(), listener: None }
+        Self { events: Vec::new(), listener: None, routine: RoutineFilter::new(Routine::All) }
     }
 
     /// Creates a trace that streams its events, and returns it with the receiver of the batches.
-    pub(crate) fn streamed() -> (Self, Receiver<Vec<TraceEntry>>) {
+    pub(crate) fn streamed(routine: Routine) -> (Self, Receiver<Vec<TraceEntry>>) {
         let (listener, batches) = sync_channel(WAITING);
-        (Self { events: Vec::with_capacity(BATCH), listener: Some(listener) }, batches)
+        let (events, routine) = (Vec::with_capacity(BATCH), RoutineFilter::new(routine));
+        (Self { events, listener: Some(listener), routine }, batches)
+    }
+
+    /// Returns true if a routine event at this time is wanted.
+    pub(crate) fn wants_routine(&mut self, at: Time, is_sending: bool) -> bool {
+        self.routine.wants(at, is_sending)
+    }
+
+    /// See [`RunOutcome::omitted_messages`](crate::RunOutcome::omitted_messages).
+    pub(crate) fn omitted_messages(&self) -> u64 {
+        self.routine.omitted_messages
     }
 
     /// Adds an event. Returns false if the receiver is gone.
     pub(crate) fn push(&mut self, event: TraceEntry) -> bool {
+        self.routine.count(&event);
         self.events.push(event);
         match &self.listener {
             Some(listener) if self.events.len() == BATCH => {

@@ -20,7 +20,7 @@ mod narrow;
 mod tests;
 
 use locklab_scenarios::recorded_run::RecordedRun;
-use locklab_scenarios::story::StoryLine;
+use locklab_scenarios::story::{ALL_TIME, StoryLine};
 use locklab_sim::outcome::{TraceEntry, TraceEvent};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -207,13 +207,16 @@ impl Diagram {
         moments: Option<moments::Moments>,
         matters: &dyn Fn(&TraceEntry) -> bool,
     ) -> Self {
+        let periods = moments.as_ref().map_or_else(|| vec![ALL_TIME], moments::Moments::periods);
         let mut builder = builder::DiagramBuilder::new(&run.outcome().hits, moments);
-        run.for_each_event(&mut |event| {
+        let omitted = run.for_each_event_thinned(periods, &mut |event| {
             if matters(event) {
                 builder.observe(event.at, &event.what);
             }
         });
-        builder.finish(run.outcome().end, story.len())
+        let mut diagram = builder.finish(run.outcome().end, story.len());
+        diagram.messages_left_out += omitted as usize;
+        diagram
     }
 
     /// Returns true if everything in it is in a lane that it has, and its rows are lines of a story

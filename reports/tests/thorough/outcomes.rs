@@ -230,7 +230,8 @@ fn only_needs_the_other_locks_to_be_safe() {
     let page = |it: &Report| locklab_formats::markdown::markdown(it, &[]);
     assert!(page(&results).contains(&format!("Only {sentence}")));
     let mut evidence = results.searches.iter_mut().flat_map(|it| &mut it.evidence);
-    let other = evidence.find(|it| it.protocol == "two-phase" && it.row == Question::ServerLosesDisk);
+    let other =
+        evidence.find(|it| it.protocol == "two-phase" && it.row == Question::ServerLosesDisk);
     other.expect("a cell").affected_runs = 1;
     assert!(
         page(&results).contains(sentence) && !page(&results).contains(&format!("Only {sentence}"))

@@ -196,6 +196,7 @@ impl LiveRun {
             hits: hits.collect(),
             coverage: Coverage::default(),
             trace: Vec::new(),
+            omitted_messages: 0,
         };
         let notes = vec![why.to_owned()];
         Self {

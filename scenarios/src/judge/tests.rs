@@ -23,6 +23,7 @@ fn run(seed: u64, verdict: Verdict) -> Totals {
         hits: Vec::new(),
         coverage: Coverage::default(),
         trace: Vec::new(),
+        omitted_messages: 0,
     })
 }
 

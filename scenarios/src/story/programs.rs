@@ -1,10 +1,10 @@
 //! Lines about real programs: their requests, replies and standard error.
 
 use super::words::span;
-use super::world::LATE;
 use super::writer::StoryWriter;
 use locklab_contract::id::{ClientId, NodeId};
 use locklab_contract::time::Time;
+use locklab_sim::trace::LATE;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of messages and standard error lines in a brief story, per client and phase of

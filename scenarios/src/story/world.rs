@@ -9,10 +9,7 @@ use locklab_contract::contract::HostEvent;
 use locklab_contract::id::{ClientId, NodeId};
 use locklab_contract::time::Time;
 use locklab_sim::outcome::Fate;
-use std::time::Duration;
-
-/// A message that was in flight for longer than this is late.
-pub(super) const LATE: Duration = Duration::from_secs(1);
+use locklab_sim::trace::LATE;
 
 impl StoryWriter<'_> {
     pub(super) fn hosts(&mut self, at: Time, node: NodeId, event: HostEvent) {
@@ -199,7 +196,7 @@ impl StoryWriter<'_> {
         let concerned = [from, to].into_iter().find_map(client_of).filter(|_| is_late);
         let late = concerned.map(|_| (at, from, message_label(message).to_string()));
         // A connection delivers all the retries that it has held back at once.
-        let is_retry = std::mem::replace(&mut self.state.last_late, late.clone()) == late;
+        let is_retry = late.clone().is_some_and(|it| self.state.last_late.replace(it) == late);
         match concerned.zip(late) {
             Some((client, (.., label))) if !is_retry => {
                 let delay = span(at.since(sent));

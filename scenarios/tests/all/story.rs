@@ -123,6 +123,7 @@ impl Run {
             hits: vec![Hits { kind, count: 3, ..Hits::default() }],
             coverage: Coverage::default(),
             trace: self.trace,
+            omitted_messages: 0,
         }
     }
 }

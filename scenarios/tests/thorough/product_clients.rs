@@ -54,7 +54,8 @@ fn a_client_that_waits_for_a_grant_does_not_take_the_expired_key_again() {
 
 #[test]
 fn a_lost_grant_blocks_redis_py_forever_if_the_key_has_no_expiry() {
-    let lost = [("0s", "cut = { from = 'servers', to = 'client 1', one_way = true, for = '8s' }")];
+    let cut = "cut = { from = 'servers', to = 'client 1', one_way = true, for = '7s' }";
+    let lost = [("1000100us", cut)];
     let pair =
         Pair { settings: "never_expires = true", job: "1s", second_arrives: "3s", faults: &lost };
     assert!(pair.violates("redis-py", Progress));

@@ -54,7 +54,11 @@ fn the_aws_sdk_soon_gives_up_a_release_that_is_refused() {
 
 #[test]
 fn redis_py_retries_a_release_for_longer_if_the_server_is_silent() {
-    let stalls = |fault: &str| stalls("redis-py-on-aof", "never_expires = true", fault);
+    // A closed socket retransmits for about 100 s, so the faults heal after that.
+    let stalls = |fault: &str| {
+        let text = jobs("heal_at = '200s'", "never_expires = true", &HANDOVER, &[("5s", fault)]);
+        violates(&text, "redis-py-on-aof", Progress)
+    };
     assert!(!stalls(&cut("20s")));
     assert!(stalls(&cut("70s")));
     assert!(stalls(&crash("servers", "20s")));
@@ -63,7 +67,8 @@ fn redis_py_retries_a_release_for_longer_if_the_server_is_silent() {
 
 #[test]
 fn a_del_that_a_partition_delays_frees_the_next_holders_lock() {
-    let text = jobs("heal_at = '60s'", "", &HANDOVER, &[("5s", &cut("10s"))]);
+    // The retransmission arrives at about 19 s.
+    let text = jobs("heal_at = '60s'", "", &[("3s", "3s"), ("4s", "8s")], &[("5s", &cut("10s"))]);
     assert!(violates(&text, "setnx", Linearizable));
     assert!(!violates(&text, "ttl-naive", Linearizable));
     assert!(!violates(&text, "redis", Linearizable));

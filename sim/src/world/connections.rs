@@ -92,7 +92,7 @@ impl World {
     #[inline]
     pub(super) fn enqueue(&mut self, id: EndId, body: MessageHandle, delay: Option<Duration>) {
         let fate = self.transmit(id, Payload::Message(body), delay);
-        if self.observer.is_tracing() {
+        if self.observer.traces_sending(self.now, fate) {
             self.trace_enqueued(id, fate);
         }
     }

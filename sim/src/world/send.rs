@@ -55,7 +55,7 @@ impl World {
 
     #[inline(always)]
     fn trace_datagram(&mut self, from: usize, to: NodeId, body: &MessageHandle, fate: Fate) {
-        if self.observer.is_tracing() {
+        if self.observer.traces_sending(self.now, fate) {
             self.trace_sent(from, to, format!("{:?}", self.system.message(body)), fate);
         }
     }

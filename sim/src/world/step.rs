@@ -65,7 +65,7 @@ impl World {
     #[inline(always)]
     fn deliver(&mut self, from: usize, to: usize, body: MessageHandle, sent: Time) {
         let (from, to_id) = (self.nodes[from].id, self.nodes[to].id);
-        if self.observer.is_tracing() {
+        if self.observer.traces_input(self.now, sent) {
             self.trace_delivery(from, to_id, &body, sent);
         }
         if let Some(surveyor) = &mut self.surveyor {
@@ -110,10 +110,12 @@ impl World {
         let node = &mut self.nodes[slot];
         node.timers.remove(timer);
         let id = node.id;
-        self.observer.record(self.now, || TraceEvent::Fired {
-            node: id,
-            timer: format!("{:?}", self.system.timer(slot, timer)),
-        });
+        if self.observer.traces_input(self.now, self.now) {
+            self.observer.record(self.now, || TraceEvent::Fired {
+                node: id,
+                timer: format!("{:?}", self.system.timer(slot, timer)),
+            });
+        }
         self.observer.begin_input(self.now, id, None);
         self.step(slot, HostInput::Fired(timer));
     }

@@ -6,7 +6,7 @@ use locklab_contract::system::TimerHandle;
 use locklab_contract::time::Time;
 
 /// The number of handles that a node may use before any are reclaimed.
-const FEW_HANDLES: usize = 64;
+const FEW_HANDLES: usize = 16;
 
 /// An armed timer.
 ///

@@ -83,9 +83,10 @@ impl Tokens {
 
     /// Forgets the tokens that can no longer matter.
     fn forget(&mut self) {
-        let floors = self.floors.values();
-        let lowest = floors.min().copied().unwrap_or(self.newest);
-        if let Some(lowest) = lowest {
+        // Among many waiters, finding the lowest floor would cost more than it saves.
+        if self.floors.len() <= REMEMBERED
+            && let Some(lowest) = self.floors.values().min().copied().unwrap_or(self.newest)
+        {
             while let Some(first) = self.handed.first_entry()
                 && *first.key() <= lowest.token
             {

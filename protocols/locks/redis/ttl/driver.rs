@@ -88,20 +88,36 @@ impl PlainClient {
         let awaits_reply = self.settings.awaits_reply(copies);
         match timer {
             Timer::Repeat(..) if awaits_reply && !driver.is_reset => return false,
-            Timer::Repeat(..) if self.settings.leaks_holds() => self.give_up(lock, fx),
             Timer::Repeat(..) => {
-                // A request that still waits for its connection to open is never sent.
                 fx.close(self.server, 0);
-                self.replace_request(lock, fx);
+                match self.settings.leaks_holds() {
+                    true => self.give_up(lock, fx),
+                    false => self.replace_request(lock, fx),
+                }
             }
             // A request that was just sent gets one round trip, however short `reply_timeout` is.
             Timer::GiveUp(..) if awaits_reply || copies == 1 && !driver.is_overdue => {
                 self.claim(lock).driver.is_overdue = true;
                 fx.arm(timer, Clock::Monotonic, self.settings.request_timeout);
             }
+            Timer::GiveUp(..) => {
+                fx.close(self.server, 0);
+                return false;
+            }
             _ => return false,
         }
         true
+    }
+
+    /// Closes the connection if another `reply_timeout` has just passed for a command that was sent
+    /// `copies` times. A driver retries on a new connection, which has not backed off.
+    pub(super) fn reconnect_if_overdue(&self, copies: u32, fx: &mut Fx) {
+        let RedisSettings { reply_timeout, request_timeout, .. } = self.settings;
+        let Some(timeout) = reply_timeout else { return };
+        let timeouts = |copies: u32| (request_timeout * copies).as_nanos() / timeout.as_nanos();
+        if timeouts(copies) > timeouts(copies.saturating_sub(1)) {
+            fx.close(self.server, 0);
+        }
     }
 
     /// Replaces a request that has had no reply for too long with a new one.

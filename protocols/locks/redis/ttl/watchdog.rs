@@ -321,6 +321,7 @@ impl WatchdogClient {
         let settings = self.plain.settings;
         let is_timed = settings.reply_timeout.or(settings.renewal_timeout).is_some();
         if let Some(watch) = self.watches.get_mut(&lock).filter(|_| is_timed) {
+            self.plain.reconnect_if_overdue(watch.copies, fx);
             watch.copies += 1;
         }
         let command = RedisCommand::PexpireIfMine {

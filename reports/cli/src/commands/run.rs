@@ -34,6 +34,7 @@ use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::story::{self, ALL_TIME, StoryLine};
 use locklab_scenarios::trace;
+use locklab_sim::Recording;
 use locklab_text::terminal::Terminal;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
@@ -249,7 +250,11 @@ impl Run {
         let stop = Arc::new(AtomicBool::new(false));
         stop_runs_on_ctrl_c(&stop)?;
         let is_stopped = || stop.load(Ordering::Relaxed);
-        let run = RepeatableRun::new(|record| lock.run(scenario, seed, record));
+        let play = |record: Recording<'_>| lock.run(scenario, seed, record);
+        let run = match self.quiet && files.trace.is_none() && files.html.is_none() {
+            true => RepeatableRun::untraced(play),
+            false => RepeatableRun::new(play),
+        };
         if let Some(trace) = files.trace.as_ref().filter(|_| !is_stopped()) {
             trace.write_unless(&is_stopped, |mut file| trace::write(&run, within, &mut file));
         }

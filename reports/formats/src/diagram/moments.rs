@@ -4,6 +4,8 @@ use super::narrow::window;
 use locklab_contract::time::Time;
 use locklab_scenarios::story::{LineKind, StoryLine};
 use locklab_sim::RunOutcome;
+use locklab_sim::trace::LATE;
+use std::ops::RangeInclusive;
 
 /// The longest time before a line of the story in which its causes are looked for.
 const CAUSES: u64 = 2_000_000_000;
@@ -34,6 +36,12 @@ impl Moments {
     pub(super) fn show(&self, from: Time, to: Time) -> bool {
         let next = self.told.partition_point(|moment| *moment < from.0);
         self.told.get(next).is_some_and(|moment| moment.saturating_sub(self.before) <= to.0)
+    }
+
+    /// Returns the periods that have every routine event that may be seen.
+    pub(super) fn periods(&self) -> Vec<RangeInclusive<Time>> {
+        let around = |at: &u64| Time(at.saturating_sub(self.before))..=Time(*at) + LATE;
+        self.told.iter().map(around).collect()
     }
 
     /// Returns true if this is between the first and the last moment.

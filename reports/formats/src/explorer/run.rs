@@ -62,6 +62,7 @@ pub(super) fn of(nodes: &[NodeId], found: &ExploredState) -> RunOutcome {
         hits: Vec::new(),
         coverage: Coverage::default(),
         trace,
+        omitted_messages: 0,
     }
 }
 

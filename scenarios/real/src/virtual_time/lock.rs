@@ -232,9 +232,7 @@ impl AnyLock for LibraryLock {
             warn(&divergence);
             mark_irreproducible(&mut outcome);
         }
-        if let Recording::Streamed(listener) = record {
-            let _complete = std::mem::take(&mut outcome.trace).into_iter().try_for_each(listener);
-        }
+        record.stream_trace_of(&mut outcome);
         outcome
     }
 

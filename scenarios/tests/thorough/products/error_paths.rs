@@ -1,6 +1,6 @@
 //! What real clients do after a timeout, a reset or a late reply, as observed in their libraries.
 
-use super::violates;
+use super::{on_datagrams, violates};
 use locklab_contract::contract::Guarantee::{self, MutualExclusion, NoDoubleRun, Progress};
 
 /// Returns a scenario in which two clients, each given as its arrival and job length, run one job.
@@ -149,7 +149,7 @@ fn a_curator_waiter_can_get_the_lock_just_before_its_abandoned_session_expires()
         .replace("clients = 2", "clients = 3")
         + "[client.3]\nthink = '6s'\nhold = '1s'\n";
     for unset in ["keeps_waiting = false", "read_timeout_percent = 0"] {
-        assert_caused_by(&text, "interprocessmutex", MutualExclusion, unset);
+        assert_caused_by(&on_datagrams(&text), "interprocessmutex", MutualExclusion, unset);
     }
 }
 

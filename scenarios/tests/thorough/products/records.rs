@@ -1,6 +1,6 @@
 //! Behaviour of client-go, Amazon's lock client, Terraform and `ILock`, as read from their sources.
 
-use super::violates;
+use super::{on_datagrams, violates};
 use locklab_contract::contract::Guarantee::{MutualExclusion, Progress};
 
 /// Returns a scenario in which client 1 starts a job of length `hold` at once, and client 2 arrives
@@ -137,7 +137,8 @@ fn one_late_reply_to_an_acquiring_write_grants_an_expired_lease() {
 #[test]
 fn one_late_reply_blocks_a_waiter() {
     let text = |by| two_jobs("", "2s", "1s", &[("'900ms'", &late_replies(2, by, "300ms"))]);
-    let healed = |by| text(by).replace("heal_at = '60s'", "heal_at = '2s'");
+    // A connection would deliver the reply as soon as the faults are healed.
+    let healed = |by| on_datagrams(&text(by).replace("heal_at = '60s'", "heal_at = '2s'"));
     for name in ["client-go", "kubernetes-lease", "dynamodb", "terraform"] {
         assert!(violates(&healed("40s"), name, Progress), "{name}");
         assert!(!violates(&healed("4s"), name, Progress), "{name}");

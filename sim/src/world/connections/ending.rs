@@ -115,7 +115,7 @@ impl World {
         }
         let connection = self.connections[id].number;
         let body = self.system.disconnect(Disconnect { peer, connection, reason });
-        if self.observer.is_tracing() {
+        if self.observer.traces_sending(self.now, Fate::Arrives(self.now)) {
             let message = format!("{:?}", self.system.message(&body));
             self.trace_sent(from, own, message, Fate::Arrives(self.now));
         }

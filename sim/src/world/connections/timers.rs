@@ -128,7 +128,9 @@ impl World {
         } else {
             self.ask_for_acknowledgement(id);
         }
-        if self.observer.is_tracing() && self.connections[id].last_heard > heard {
+        if self.connections[id].last_heard > heard
+            && self.observer.traces_sending(self.now, Fate::Arrives(self.now))
+        {
             self.trace_keep_alive(id);
         }
     }

@@ -16,13 +16,15 @@ use super::explain::Cause;
 use super::history::{LockAction, OperationOutcome};
 use super::mutex::MutexSemantics;
 use best::Best;
-use configuration::{Configuration, Pending};
+use configuration::Configuration;
 use locklab_contract::contract::Sharing;
 use locklab_contract::id::Owner;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use open::{OpenOperations, Pending};
+use std::collections::{BTreeSet, VecDeque};
 
 mod best;
 mod configuration;
+mod open;
 
 /// The reason why the search ends early.
 #[derive(Debug)]
@@ -37,8 +39,7 @@ pub(super) enum Stop {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct Search {
     semantics: MutexSemantics,
-    /// Operations that were called and have not returned.
-    open: BTreeMap<u32, Pending>,
+    open: OpenOperations,
     configurations: BTreeSet<Configuration>,
     /// Processes that will call no more operations.
     gone: BTreeSet<Owner>,
@@ -47,19 +48,16 @@ pub(super) struct Search {
 impl Search {
     pub(super) fn new(semantics: MutexSemantics) -> Self {
         let configurations = BTreeSet::from([Configuration::default()]);
-        Self { semantics, open: BTreeMap::new(), configurations, gone: BTreeSet::new() }
+        Self { semantics, open: OpenOperations::default(), configurations, gone: BTreeSet::new() }
     }
 
     /// Records a call and returns the number under which it returns.
     pub(super) fn called(&mut self, process: Owner, action: LockAction) -> u32 {
-        let first = |(_, pending): &(&u32, &Pending)| {
-            let call = action != LockAction::LeaseEnded && pending.is_call();
-            call && pending.process == process && !pending.unknown
+        let first = |(_, pending): &(u32, &Pending)| {
+            action != LockAction::LeaseEnded && pending.is_call() && !pending.unknown
         };
-        let after = self.open.iter().filter(first).map(|(id, _)| *id).collect();
-        let id = (0..u32::MAX).find(|id| !self.open.contains_key(id)).unwrap_or(u32::MAX);
-        self.open.insert(id, Pending { process, action, after, unknown: false });
-        id
+        let after = self.open.of(process).filter(first).map(|(id, _)| id).collect();
+        self.open.insert(Pending { process, action, after, unknown: false })
     }
 
     /// Records a return and keeps the configurations that fit it.
@@ -71,17 +69,17 @@ impl Search {
     ) -> Result<(), Stop> {
         if let Some(next) = self.without_a_choice(id, outcome) {
             *steps = steps.checked_sub(1).ok_or(Stop::Budget)?;
-            self.open.remove(&id);
+            self.open.remove(id);
             self.configurations.clear();
             self.configurations.insert(next);
             return Ok(());
         }
-        let Some(pending) = self.open.get_mut(&id) else {
+        let Some(pending) = self.open.get(id) else {
             return Ok(());
         };
         if outcome == OperationOutcome::Unknown && !pending.after.is_empty() {
             // It waits for operations of its process that return at this same moment.
-            pending.unknown = true;
+            self.open.give_up(id);
             return Ok(());
         }
         let pending = pending.clone();
@@ -107,16 +105,11 @@ impl Search {
         if kept.is_empty() {
             return Err(Stop::Broken(self.cause(id, &pending, outcome, steps)));
         }
-        self.open.remove(&id);
+        self.open.remove(id);
         self.configurations = kept;
         self.forget_the_gone();
         self.keep_the_best(steps)?;
-        let mut waited = Vec::new();
-        for (other, pending) in &mut self.open {
-            if pending.after.remove(&id) && pending.after.is_empty() && pending.unknown {
-                waited.push(*other);
-            }
-        }
+        let waited = self.open.unblock(id);
         waited.into_iter().try_for_each(|id| self.returned(id, OperationOutcome::Unknown, steps))
     }
 
@@ -126,23 +119,21 @@ impl Search {
     /// one that took it while it is free would keep it, for nothing called so far ends its hold. Where a
     /// lock is shared, one that could have taken it before still can, or would be in the way.
     fn without_a_choice(&self, id: u32, outcome: OperationOutcome) -> Option<Configuration> {
-        let pending = self.open.get(&id)?;
+        let pending = self.open.get(id)?;
         let configuration = self.configurations.first()?;
         // An operation of unknown outcome waits for others, or it would not be open any more.
-        let waits = |(other, waiter): (&u32, &Pending)| {
-            *other == id
-                || (waiter.action.acquires()
-                    && waiter.after.is_empty()
-                    && waiter.process != pending.process
-                    // Who has the lock may convert it to less, and make room.
-                    && !(self.semantics.converts && configuration.is_held_by(waiter.process)))
+        let mut rivals = self.open.active().chain(self.open.of(pending.process));
+        // Who has the lock may convert it to less, and make room.
+        let may_convert = |(other, waiter): (u32, &Pending)| {
+            other != id && configuration.is_held_by(waiter.process)
         };
         let plain = matches!(outcome, OperationOutcome::Ok(_))
             && !self.semantics.busy_means_held
             && self.configurations.len() == 1
             && self.gone.is_empty()
             && pending.after.is_empty()
-            && self.open.iter().all(waits);
+            && rivals.all(|(other, _)| other == id)
+            && !(self.semantics.converts && self.open.all().any(may_convert));
         if plain && configuration.is_settled() {
             configuration.ended(self.semantics, pending, outcome)
         } else {
@@ -204,8 +195,7 @@ impl Search {
     /// Drops the unknown operations of processes that are gone, once they can have no effect.
     fn forget_the_gone(&mut self) {
         for process in self.gone.clone() {
-            let call = |pending: &Pending| pending.process == process && pending.is_call();
-            if self.open.values().any(call) {
+            if self.open.of(process).any(|(_, pending)| pending.is_call()) {
                 continue;
             }
             let configurations = std::mem::take(&mut self.configurations);

@@ -1,28 +1,11 @@
 //! A configuration: one possible state of a lock, with the operations that led to it.
 
+use super::open::{OpenOperations, Pending};
 use crate::spec::linearizable::history::{LockAction, OperationOutcome};
 use crate::spec::linearizable::mutex::{Mutex, MutexSemantics};
 use locklab_contract::contract::{Mode, Sharing};
 use locklab_contract::id::{Owner, Token};
-use std::collections::{BTreeMap, BTreeSet};
-
-/// An operation that was called and has not returned.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(super) struct Pending {
-    pub(super) process: Owner,
-    pub(super) action: LockAction,
-    /// Operations of the same process that return at the moment of this call: they come first.
-    pub(super) after: BTreeSet<u32>,
-    /// True if its process gave it up.
-    pub(super) unknown: bool,
-}
-
-impl Pending {
-    /// Returns true if a process called it, and not the servers.
-    pub(super) fn is_call(&self) -> bool {
-        self.action != LockAction::LeaseEnded
-    }
-}
+use std::collections::BTreeMap;
 
 /// The effect of an operation that took effect before its return.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -181,26 +164,26 @@ impl Configuration {
     pub(super) fn moves(
         &self,
         semantics: MutexSemantics,
-        open: &BTreeMap<u32, Pending>,
+        open: &OpenOperations,
         towards: u32,
     ) -> Vec<Self> {
-        let caller = open.get(&towards).map(|pending| pending.process);
+        let caller = open.get(towards).map(|pending| pending.process);
         let always_matters = |process: Owner, action: LockAction| {
             !action.acquires()
                 || semantics.busy_means_held
                 || (semantics.converts && self.may_convert(process, open))
         };
         let mut moves = Vec::new();
-        for (id, pending) in open {
+        for (id, pending) in self.candidates(semantics, open, caller) {
             let process = pending.process;
-            let due = *id != towards && !self.has_taken(*id) && self.is_due(pending);
+            let due = id != towards && !self.has_taken(id) && self.is_due(pending);
             let matters = || {
                 always_matters(process, pending.action)
                     || caller == Some(process)
                     || self.may_end(process, open)
             };
             if due && matters() {
-                self.take(semantics, *id, open, &mut moves);
+                self.take(semantics, id, open, &mut moves);
             }
         }
         // An unknown acquire can wait until just before a release whose outcome will be seen. There it
@@ -232,36 +215,48 @@ impl Configuration {
         moves
     }
 
+    /// Returns the open operations by id, without the waiters that cannot matter to `caller`.
+    fn candidates<'a>(
+        &self,
+        semantics: MutexSemantics,
+        open: &'a OpenOperations,
+        caller: Option<Owner>,
+    ) -> Vec<(u32, &'a Pending)> {
+        if semantics.busy_means_held || semantics.converts {
+            return open.all().collect();
+        }
+        let ending = self.spare.keys().filter(|(_, action)| !action.acquires()).map(|it| it.0);
+        let processes = open.active().map(|(_, pending)| pending.process).chain(ending);
+        let mut candidates = Vec::from_iter(processes.chain(caller).flat_map(|it| open.of(it)));
+        candidates.sort_unstable_by_key(|(id, _)| *id);
+        candidates.dedup_by_key(|(id, _)| *id);
+        candidates
+    }
+
     /// Returns true if an operation called before now can still end a hold of this process. If none
     /// can, granting it the lock brings no return of another process nearer.
-    fn may_end(&self, process: Owner, open: &BTreeMap<u32, Pending>) -> bool {
-        let ends = |(id, pending): (&u32, &Pending)| {
-            pending.process == process && !pending.action.acquires() && !self.has_taken(*id)
-        };
+    fn may_end(&self, process: Owner, open: &OpenOperations) -> bool {
+        let ends =
+            |(id, pending): (u32, &Pending)| !pending.action.acquires() && !self.has_taken(id);
         self.spare.contains_key(&(process, LockAction::Release))
             || self.spare.contains_key(&(process, LockAction::LeaseEnded))
-            || open.iter().any(ends)
+            || open.of(process).any(ends)
     }
 
     /// Returns true if an acquire of this process can still convert a hold of it, perhaps to less, which makes room.
-    fn may_convert(&self, process: Owner, open: &BTreeMap<u32, Pending>) -> bool {
+    fn may_convert(&self, process: Owner, open: &OpenOperations) -> bool {
         let spare =
             self.spare.iter().filter(|((of, action), _)| *of == process && action.acquires());
-        let called = open.iter().filter(|(id, pending)| {
-            pending.process == process && pending.action.acquires() && !self.has_taken(**id)
-        });
+        let called = open
+            .of(process)
+            .filter(|(id, pending)| pending.action.acquires() && !self.has_taken(*id));
         let acquires = spare.map(|(_, count)| *count as usize).sum::<usize>() + called.count();
         acquires + usize::from(self.is_held_by(process)) > 1
     }
 
     /// Returns true if an open release of this process can still take effect.
-    fn may_release(&self, process: Owner, open: &BTreeMap<u32, Pending>) -> bool {
-        let releases = |(id, pending): (&u32, &Pending)| {
-            pending.process == process
-                && pending.action == LockAction::Release
-                && !self.has_taken(*id)
-        };
-        open.iter().any(releases)
+    fn may_release(&self, process: Owner, open: &OpenOperations) -> bool {
+        open.of(process).any(|(id, it)| it.action == LockAction::Release && !self.has_taken(id))
     }
 
     /// Appends all that can follow when an open operation takes effect.
@@ -269,12 +264,12 @@ impl Configuration {
         &self,
         semantics: MutexSemantics,
         id: u32,
-        open: &BTreeMap<u32, Pending>,
+        open: &OpenOperations,
         moves: &mut Vec<Self>,
     ) {
-        let Some(pending) = open.get(&id) else { return };
+        let Some(pending) = open.get(id) else { return };
         let process = pending.process;
-        let waited_for = open.values().any(|other| other.after.contains(&id));
+        let waited_for = open.of(process).any(|(_, other)| other.after.contains(&id));
         let mut took = |next: Self, taken: Taken| {
             let mut next = next;
             next.taken.insert(id, taken);
@@ -317,10 +312,10 @@ impl Configuration {
     }
 
     /// Returns true if an operation called before now can still give the lock to this process.
-    fn may_come_to_hold(&self, process: Owner, open: &BTreeMap<u32, Pending>) -> bool {
+    fn may_come_to_hold(&self, process: Owner, open: &OpenOperations) -> bool {
         let acquires = |(of, action): (Owner, LockAction)| of == process && action.acquires();
         self.spare.keys().copied().any(acquires)
-            || open.values().any(|pending| acquires((pending.process, pending.action)))
+            || open.of(process).any(|(_, pending)| pending.action.acquires())
     }
 
     fn spent(mut self, process: Owner, action: LockAction) -> Self {
