@@ -74,6 +74,7 @@ pub const GENERAL: &[(&str, &str)] = files! {
     "clock-rates-within-margin"
     "clock-rates-beyond-margin"
     "clock-jump-of-clients"
+    "clock-jump-back-of-clients"
     "clock-rates-of-clients"
     "leader-cut-off-and-back"
     "session-ended-by-operator"

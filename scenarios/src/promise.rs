@@ -187,6 +187,7 @@ fn keeps(assumption: Assumption, scenario: &Scenario) -> Result<(), Breach> {
         }
         Assumption::ClientDisksKeepSyncedWrites => remembers(scenario, NodeKind::Clients),
         Assumption::ClientClocksJumpAtMost(most) => jumps(most, scenario, &[NodeKind::Clients]),
+        Assumption::ServerClocksJumpAtMost(most) => jumps(most, scenario, &[NodeKind::Servers]),
         Assumption::NoPartition => none(scenario, |fault| fault.kind.harm().cuts),
         Assumption::OutageAtMost(most) => retransmission::outage(most, scenario),
         Assumption::NoReset => none(scenario, |fault| fault.kind.harm().resets),

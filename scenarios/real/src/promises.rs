@@ -89,6 +89,10 @@ const KINDS: &[Kind] = &[
         name: "client-clocks-jump-at-most",
         make: Make::Time(Assumption::ClientClocksJumpAtMost),
     },
+    Kind {
+        name: "server-clocks-jump-at-most",
+        make: Make::Time(Assumption::ServerClocksJumpAtMost),
+    },
     Kind { name: "hold-at-most", make: Make::Time(Assumption::HoldAtMost) },
     Kind { name: "time-for-recovery", make: Make::Time(recovery) },
     Kind {

@@ -167,7 +167,12 @@ pub(crate) fn can_inject(fault: &Fault, lock: &dyn AnyLock) -> bool {
             "clients" => {
                 assumed.iter().any(|one| matches!(one, Assumption::ClientClocksJumpAtMost(_)))
             }
-            _ => assumed.iter().any(|one| matches!(one, Assumption::ClocksJumpAtMost(_))),
+            _ => assumed.iter().any(|one| {
+                matches!(
+                    one,
+                    Assumption::ClocksJumpAtMost(_) | Assumption::ServerClocksJumpAtMost(_)
+                )
+            }),
         });
     }
     true

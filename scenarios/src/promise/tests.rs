@@ -180,6 +180,9 @@ fn jumps_strobes_and_freezes_count_against_the_clock_jump_limit() {
         assert!(held_against(never, &jump(target)).is_err(), "{target}");
     }
     kept(never, &jump("storage"));
+    let of_servers = Assumption::ServerClocksJumpAtMost(Duration::ZERO);
+    kept(of_servers, &jump("holder"));
+    assert!(held_against(of_servers, &jump("leader")).is_err());
     let rate = at("1s", "clock-rate = { target = \"all\", percent = 500 }");
     kept(never, &rate);
     let strobe = "clock-strobe = { target = \"server 1\", by = \"+1s\", every = \"1s\" }";

@@ -122,7 +122,7 @@ fn one_failed_renewal_costs_python_redis_lock_its_lock() {
             "[[fault]]\nwhen = {{ event = 'granted', after = '19s' }}\n\
              cut = {{ from = 'holder', to = 'servers', for = '{outage}' }}"
         );
-        let text = scenario(&format!("lease = '30s'\n{settings}"), "50s", &fault);
+        let text = scenario(&format!("lease = '30s'\n{settings}"), "58s", &fault);
         violates(&text, "python-redis-lock", MutualExclusion)
     };
     assert!(violated("", "8s"));

@@ -86,6 +86,8 @@ pub enum Assumption {
     ClientDisksKeepSyncedWrites,
     /// Client clocks jump by at most this much in total. Server clocks are unconstrained.
     ClientClocksJumpAtMost(Duration),
+    /// Server clocks jump by at most this much in total. Client clocks are unconstrained.
+    ServerClocksJumpAtMost(Duration),
     /// No link is cut.
     NoPartition,
     /// No connection is reset.
@@ -181,6 +183,10 @@ impl fmt::Display for Assumption {
             Self::ClientsComeBack => f.write_str("no client stays down permanently"),
             Self::ClientDisksKeepSyncedWrites => {
                 f.write_str("no client loses a write that it synced")
+            }
+            Self::ServerClocksJumpAtMost(Duration::ZERO) => f.write_str("no server clock jumps"),
+            Self::ServerClocksJumpAtMost(max) => {
+                write!(f, "server clocks jump by no more than {max:?}")
             }
             Self::ClientClocksJumpAtMost(Duration::ZERO) => f.write_str("no client clock jumps"),
             Self::ClientClocksJumpAtMost(max) => {

@@ -241,7 +241,7 @@ impl RaftSettings {
             promise.assumes.push(Assumption::TimeForQuestions(asks));
         }
         if lasts && self.service.rules().expiry == Clock::Wall {
-            promise.assumes.push(Assumption::ClocksJumpAtMost(Duration::ZERO));
+            promise.assumes.push(Assumption::ServerClocksJumpAtMost(Duration::ZERO));
         }
         if lasts && self.checkpoint_interval().is_some() && promise.guarantee != Guarantee::Progress
         {

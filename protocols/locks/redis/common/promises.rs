@@ -28,11 +28,11 @@ impl RedisSettings {
     }
 
     /// Returns the assumption that clock rates are true within `rate` percent and, if leases end by
-    /// wall clocks, that those are set by no more than `jump`.
+    /// wall clocks, that the servers' are set by no more than `jump`.
     fn clocks(&self, rate: u32, jump: Duration) -> Vec<Assumption> {
         let mut assumes = vec![Assumption::ClockRateWithinPercent(rate)];
         if self.expiry == Clock::Wall {
-            assumes.push(Assumption::ClocksJumpAtMost(jump));
+            assumes.push(Assumption::ServerClocksJumpAtMost(jump));
         }
         assumes
     }

@@ -140,9 +140,14 @@ impl Protocol for Semaphore {
     fn promises(&self) -> Vec<Promise> {
         let mut promises = self.settings.progress(Duration::ZERO);
         for assumption in promises.iter_mut().flat_map(|promise| &mut promise.assumes) {
-            // Clocks that drift apart give a dead owner more time the longer they run.
-            if let Assumption::ClockRateWithinPercent(percent) = assumption {
-                *percent = 0;
+            match assumption {
+                // Clocks that drift apart give a dead owner more time the longer they run.
+                Assumption::ClockRateWithinPercent(percent) => *percent = 0,
+                // Its clients put their own time into a request.
+                Assumption::ServerClocksJumpAtMost(most) => {
+                    *assumption = Assumption::ClocksJumpAtMost(*most);
+                }
+                _ => {}
             }
         }
         self.settings.and_never_wasted(promises)

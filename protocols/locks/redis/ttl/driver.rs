@@ -80,6 +80,9 @@ impl PlainClient {
 
     /// Applies `reply_timeout`, which ends a request and takes precedence over `acquire_timeout`.
     fn driver_timer(&mut self, timer: Timer, fx: &mut Fx) -> bool {
+        if matches!(timer, Timer::ReleaseOver(..)) && self.claim_of(timer).is_some() {
+            fx.close(self.server, 0);
+        }
         let Some((lock, &Claim { phase: Phase::Asking, copies, driver, .. })) =
             self.claim_of(timer)
         else {

@@ -165,6 +165,7 @@ impl WatchdogClient {
                 self.renew(lock, serial, fx);
             }
             RedisClientTimer::Repeat(lock, serial) if self.renewal_failed(lock, serial) => {
+                self.plain.reconnect_if_overdue(self.watches[&lock].copies, fx);
                 self.renewing_ends(lock, fx);
             }
             RedisClientTimer::Repeat(lock, serial) if self.renewal_timed_out(lock, serial) => {

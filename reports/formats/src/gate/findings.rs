@@ -4,7 +4,7 @@ use locklab_contract::contract::Guarantee;
 use locklab_scenarios::registry::RegisteredLock;
 use locklab_scenarios::search::standard::{Failure, Scope};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A violated promise, identified by the search that found it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -39,18 +39,25 @@ impl Finding {
         Self { protocol: lock.to_owned(), search: search.to_owned(), guarantee, faults: None }
     }
 
-    /// Adds the kinds of fault that its failures need, which it finds by running them again.
+    /// Adds a few kinds of fault of which each failure needs one, which it finds by running them again.
     #[must_use]
     pub fn with_cause(self, lock: &RegisteredLock, failures: &[Failure]) -> Self {
         let mut faults = BTreeSet::new();
-        for failure in failures {
-            if failure.persists(lock, |kind| !faults.contains(kind)) {
+        let mut unexplained =
+            Vec::from_iter(failures.iter().filter(|it| it.persists(lock, |_| true)));
+        while !unexplained.is_empty() {
+            let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+            for failure in &unexplained {
                 let needed = failure.needed_faults(lock, &faults);
                 if needed.is_empty() {
                     return Self { faults: Some(BTreeSet::new()), ..self };
                 }
-                faults.extend(needed);
+                needed.into_iter().for_each(|kind| *counts.entry(kind).or_default() += 1);
             }
+            // A kind that only a few failures also need would excuse every other bug of that kind.
+            let most = counts.values().copied().max();
+            faults.extend(counts.into_iter().filter(|it| Some(it.1) == most).map(|it| it.0));
+            unexplained.retain(|failure| failure.persists(lock, |kind| !faults.contains(kind)));
         }
         Self { faults: Some(faults), ..self }
     }

@@ -356,6 +356,9 @@ impl From<&Assumption> for ReportAssumption {
             Assumption::ClientClocksJumpAtMost(most) => {
                 ("client-clocks-jump-at-most", Some(nanos(*most)))
             }
+            Assumption::ServerClocksJumpAtMost(most) => {
+                ("server-clocks-jump-at-most", Some(nanos(*most)))
+            }
             Assumption::NoPartition => ("no-partition", None),
             Assumption::NoReset => ("no-reset", None),
             Assumption::LosslessLinks => ("lossless-links", None),

@@ -36,7 +36,7 @@ fn a_known_bug_of_a_search_covers_only_its_own_kinds_of_fault() {
         with(mistake, |locks| finding.excuse(Some(&baseline), &locks.entries()[0], failures))
     };
     assert_eq!(excuse("wall-clock", &known), Excuse::Accepted);
-    assert_eq!(excuse("no-sync", &NO_SYNC), Excuse::OtherCause);
+    assert_eq!(excuse("no-sync", &NO_SYNC), Excuse::OtherCause, "{baseline:?}");
 }
 
 #[test]

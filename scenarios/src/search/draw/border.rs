@@ -64,7 +64,9 @@ impl Draw {
                 scenario.network.delay = Delay::Uniform(most / 8, most);
             }
             Assumption::ClockRateWithinPercent(percent) => self.wrong_clocks(percent, scenario),
-            Assumption::ClocksJumpAtMost(most) | Assumption::ClientClocksJumpAtMost(most) => {
+            Assumption::ClocksJumpAtMost(most)
+            | Assumption::ServerClocksJumpAtMost(most)
+            | Assumption::ClientClocksJumpAtMost(most) => {
                 let by = SignedDuration { back: self.rng.percent(60), by: most };
                 let of_clients = matches!(assumption, Assumption::ClientClocksJumpAtMost(_));
                 let target = if of_clients { Target::Clients } else { Target::Servers };
