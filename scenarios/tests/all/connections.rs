@@ -33,14 +33,16 @@ fn the_storage_gets_a_write_after_the_partition() {
 
 /// The first renewal is due 10 s into a lease of 30 s. TCP tries it again 12.6 s and 25.4 s later.
 #[test]
-fn a_product_backs_off_for_longer_than_the_partition() {
+fn a_product_backs_off_for_longer_than_the_partition_unless_it_reconnects() {
     let text = "lock.redisson.timeouts = 'product'
         heal_at = '60s'
         workload.hold = '50s'
         [[fault]]
         when = { event = 'granted', after = '9900ms' }
         cut = { from = 'subject', to = 'servers', for = '13200ms' }";
-    assert_eq!(violations("redisson", Guarantee::MutualExclusion, text), [10, 10, 0]);
+    let overlaps = |text: &str| violations("redisson", Guarantee::MutualExclusion, text);
+    assert_eq!(overlaps(&format!("lock.redisson.reply_timeout = '15m'\n{text}")), [10, 10, 0]);
+    assert_eq!(overlaps(text), [0, 0, 0]);
 }
 
 #[test]

@@ -449,6 +449,6 @@ mod tests {
             world.now = at;
             world.happen(next);
         }
-        assert!((32..200).contains(&largest), "the largest handle is {largest}");
+        assert!((8..50).contains(&largest), "the largest handle is {largest}");
     }
 }

@@ -55,8 +55,15 @@ impl Finding {
                 needed.into_iter().for_each(|kind| *counts.entry(kind).or_default() += 1);
             }
             // A kind that only a few failures also need would excuse every other bug of that kind.
-            let most = counts.values().copied().max();
-            faults.extend(counts.into_iter().filter(|it| Some(it.1) == most).map(|it| it.0));
+            // Among equals, the one that the fewest scenarios have says most about this bug.
+            let has = |failure: &Failure, kind: &str| {
+                failure.scenario.faults.iter().any(|fault| fault.kind.name() == kind)
+            };
+            let ranks = Vec::from_iter(counts.into_iter().map(|(kind, count)| {
+                ((count, failures.iter().filter(|it| !has(it, &kind)).count()), kind)
+            }));
+            let best = ranks.iter().map(|(rank, _)| *rank).max();
+            faults.extend(ranks.into_iter().filter(|it| Some(it.0) == best).map(|it| it.1));
             unexplained.retain(|failure| failure.persists(lock, |kind| !faults.contains(kind)));
         }
         Self { faults: Some(faults), ..self }

@@ -56,7 +56,10 @@ struct Found<'a> {
 fn found<'a>(summary: &SummaryTable<'a>, is: impl Fn(&ReportCell) -> bool) -> Vec<Found<'a>> {
     let mut all: Vec<Found<'a>> = Vec::new();
     for protocol in &summary.protocols {
-        for cell in summary.of_protocol(protocol).filter(|cell| is(cell)) {
+        let mut cells = Vec::from_iter(summary.of_protocol(protocol).filter(|cell| is(cell)));
+        // A violation is often the reason why other guarantees were not exercised.
+        cells.sort_by_key(|cell| cell.first_broken_seed.is_none());
+        for cell in cells {
             let same = |found: &&mut Found<'_>| {
                 found.cell.protocol == cell.protocol
                     && found.cell.guarantee == cell.guarantee
