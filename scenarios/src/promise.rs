@@ -151,11 +151,7 @@ pub(crate) fn satisfies(assumption: Assumption, scenario: &Scenario) -> bool {
 /// Checks that the scenario satisfies one assumption.
 fn keeps(assumption: Assumption, scenario: &Scenario) -> Result<(), Breach> {
     match assumption {
-        Assumption::ClientPauseAtMost(most) => {
-            // Working on after a loss notification is as harmful as a pause of the same length.
-            let late = standstill(scenario, NodeKind::Clients) + scenario.workload.works_on;
-            within(most, late, "a client may pause for")
-        }
+        Assumption::ClientPauseAtMost(most) => client_pause(most, scenario),
         Assumption::ServerPauseAtMost(most) => server_pause(most, scenario),
         Assumption::SyncAtMost(most) => within(most, scenario.sync_time, "a sync takes"),
         Assumption::DelayAtMost(most) => within(most, delay(scenario), "a message may take"),
@@ -223,6 +219,13 @@ fn keeps(assumption: Assumption, scenario: &Scenario) -> Result<(), Breach> {
         Assumption::NoSessionEnded => no_operator(scenario, OperatorAct::EndSession),
         Assumption::NoLockDeleted => no_operator(scenario, OperatorAct::DeleteLocks),
     }
+}
+
+/// Checks the limit on client pauses. Working on after a loss notification is as harmful as a pause
+/// of the same length.
+fn client_pause(most: Duration, scenario: &Scenario) -> Result<(), Breach> {
+    let late = standstill(scenario, NodeKind::Clients) + scenario.workload.works_on;
+    within(most, late, "a client may pause for")
 }
 
 /// Checks the limit on server pauses. To other nodes, a server that is syncing or processing a

@@ -167,9 +167,7 @@ impl fmt::Display for Assumption {
             Self::UsualDelayAtMost(max) => {
                 write!(f, "the typical message delay is at most {max:?}")
             }
-            Self::ClockRateWithinPercent(percent) => {
-                write!(f, "clock drift is within {percent} %")
-            }
+            Self::ClockRateWithinPercent(max) => write!(f, "clock drift is within {max} %"),
             Self::ClocksJumpAtMost(Duration::ZERO) => f.write_str("no clock jumps"),
             Self::ClocksJumpAtMost(max) => write!(f, "clocks jump by no more than {max:?}"),
             Self::DisksKeepSyncedWrites => f.write_str("no synced write is lost"),

@@ -446,17 +446,7 @@ impl Trial {
             Injection::HolderLoss => loss(holder),
             Injection::HolderCut => cut(holder, Target::Servers, lasting),
             Injection::HolderDeaf | Injection::OvertakenWrite => self.deafen_holder(),
-            Injection::HeldGrant => {
-                let (from, to, by) =
-                    (Target::Servers.into(), holder.into(), Delay::Constant(self.size));
-                SlowLinks {
-                    from,
-                    to,
-                    by,
-                    lasting: FaultDuration::For(self.conditions.delays().1 * 2),
-                }
-                .into()
-            }
+            Injection::HeldGrant => self.delay_grant(),
             Injection::LeaderSplit => split(Target::Leader, Target::Followers, lasting),
             Injection::SplitBrain => {
                 let split = split(Target::Leader, Target::Followers, FaultDuration::UntilHeal);
@@ -498,6 +488,13 @@ impl Trial {
             )
         });
         [(when, fault)].into_iter().chain(preparation).chain(lost_votes).collect()
+    }
+
+    /// Delays the messages to the holder for one round trip.
+    fn delay_grant(&self) -> FaultSpec {
+        let (from, to) = (Target::Servers.into(), Target::Client(HOLDER).into());
+        let lasting = FaultDuration::For(self.conditions.delays().1 * 2);
+        SlowLinks { from, to, by: Delay::Constant(self.size), lasting }.into()
     }
 
     /// Drops the messages to the holder from one server, or from all.

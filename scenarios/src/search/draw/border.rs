@@ -37,6 +37,14 @@ impl Draw {
         scenario
     }
 
+    fn jump_clocks(&mut self, target: Target, most: Duration, scenario: &mut Scenario) {
+        let by = SignedDuration { back: self.rng.percent(60), by: most };
+        let when = StrikeTime::At(self.moment(scenario));
+        let kind =
+            ClockJump { target: target.into(), by, lasting: FaultDuration::UntilHeal }.into();
+        scenario.faults.extend((!most.is_zero()).then_some(Fault { when, kind }));
+    }
+
     /// Changes the scenario so that it only just satisfies the assumption, where possible.
     fn use_up(&mut self, assumption: Assumption, scenario: &mut Scenario) {
         match assumption {
@@ -64,16 +72,11 @@ impl Draw {
                 scenario.network.delay = Delay::Uniform(most / 8, most);
             }
             Assumption::ClockRateWithinPercent(percent) => self.wrong_clocks(percent, scenario),
-            Assumption::ClocksJumpAtMost(most)
-            | Assumption::ServerClocksJumpAtMost(most)
-            | Assumption::ClientClocksJumpAtMost(most) => {
-                let by = SignedDuration { back: self.rng.percent(60), by: most };
-                let of_clients = matches!(assumption, Assumption::ClientClocksJumpAtMost(_));
-                let target = if of_clients { Target::Clients } else { Target::Servers };
-                let (target, lasting) = (target.into(), FaultDuration::UntilHeal);
-                let when = StrikeTime::At(self.moment(scenario));
-                let kind = ClockJump { target, by, lasting }.into();
-                scenario.faults.extend((!most.is_zero()).then_some(Fault { when, kind }));
+            Assumption::ClocksJumpAtMost(most) | Assumption::ServerClocksJumpAtMost(most) => {
+                self.jump_clocks(Target::Servers, most, scenario);
+            }
+            Assumption::ClientClocksJumpAtMost(most) => {
+                self.jump_clocks(Target::Clients, most, scenario);
             }
             Assumption::ServersGoneAtMost(most) => self.lose_servers(most, scenario),
             Assumption::UsualLossAtMostPercent(most) => scenario.network.loss_percent = most,

@@ -152,7 +152,9 @@ impl Connections {
     /// Returns true if the end was listed.
     pub(super) fn unlist(&mut self, id: EndId) -> bool {
         let found = self.listed.find_entry(hash(self.key(id)), |(_, known)| *known == id);
-        found.into_iter().for_each(|entry| drop(entry.remove()));
+        if let Ok(entry) = found {
+            entry.remove();
+        }
         std::mem::take(&mut self[id].is_listed)
     }
 
