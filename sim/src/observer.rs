@@ -201,6 +201,11 @@ impl Observer {
         self.monitors.begin_input(at, node, message);
     }
 
+    /// See [`Monitors::held_back`].
+    pub(crate) fn held_back(&mut self, node: NodeId, until: Time) {
+        self.monitors.held_back(node, until);
+    }
+
     /// Checks the servers after one of them takes a step.
     #[inline]
     pub fn look(&mut self, at: Time, servers: &dyn ServerView, stepped: ServerId) {

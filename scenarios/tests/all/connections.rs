@@ -67,3 +67,19 @@ fn a_file_without_a_transport_keeps_the_network_that_it_was_written_for() {
     assert_eq!(transport(&saved.replace("transport = \"native\"\n", "")), Transport::Datagrams);
     assert_eq!(transport("name = 'some'\nnetwork.duplicate_percent = 5"), Transport::Datagrams);
 }
+
+/// The renewal that the cut drops is sent again 1.4 s later, when the lease is over.
+#[test]
+fn a_fault_affects_a_holder_until_its_connection_has_retransmitted() {
+    let text = |lease: &str| {
+        format!(
+            "lock.lease = '{lease}'
+            workload.hold = '8s'
+            [[fault]]
+            when = {{ event = 'granted', after = '300ms' }}
+            cut = {{ from = 'subject', to = 'servers', for = '650ms' }}"
+        )
+    };
+    let lost = |lease| violations("two-phase", Guarantee::LeaseKept, &text(lease))[1];
+    assert_eq!(["1s", "1200ms", "1500ms"].map(lost), [0; 3]);
+}

@@ -10,6 +10,8 @@
 //! 2. The client of a renewing lock reports the lock as lost while the servers still record it as
 //!    the owner, although *no* node was affected by a fault for half a lease.
 //!
+//! A fault affects a node until its connections have retransmitted what the fault held back.
+//!
 //! While a server is down, the running servers may lack state that is safe on its disk. An owner
 //! that disappears at such a time, before its lease expires, is only *missing*. This becomes a
 //! violation if, before the lease expires, another client owns the lock, the owner's client reports
@@ -176,6 +178,11 @@ impl LeaseKept {
             sessions: Table::default(),
             granted: false,
         }
+    }
+
+    /// See [`Monitors::held_back`](super::Monitors::held_back).
+    pub(super) fn held_back(&mut self, node: NodeId, until: Time) {
+        self.troubled.prolong(node, until);
     }
 
     /// Judges the removal of an owner from the servers' account while it believes that it holds the

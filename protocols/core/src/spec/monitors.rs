@@ -124,6 +124,14 @@ impl Monitors {
         }
     }
 
+    /// Records that a fault has ended, but that a connection of this node retransmits what the fault
+    /// dropped only at a later time.
+    pub fn held_back(&mut self, node: NodeId, until: Time) {
+        if let Some(monitor) = &mut self.lease_kept {
+            monitor.held_back(node, until);
+        }
+    }
+
     /// Checks the run as a leader election. A standby may then wait for as long as there is a
     /// leader, and `progress` is about time without a leader and needless loss of leadership.
     #[must_use]

@@ -48,6 +48,8 @@ pub(super) struct Segment {
 pub(super) struct Stall {
     pub(super) since: Time,
     pub(super) retransmissions: u32,
+    /// The time of the next one.
+    pub(super) due: Time,
     /// The generation of its timer.
     pub(super) timer: u64,
 }

@@ -5,6 +5,7 @@ use crate::outcome::{Fate, TraceEvent};
 use crate::tcp;
 use crate::world::{Next, World};
 use locklab_contract::contract::DisconnectReason;
+use locklab_contract::id::NodeId;
 use locklab_contract::time::Time;
 
 impl World {
@@ -22,9 +23,27 @@ impl World {
         let doublings = if self.connections.are_healed { 0 } else { retransmissions };
         let next = last + tcp::backoff(self.connections[id].state != State::Connecting, doublings);
         let timer = self.connections.next_generation();
-        self.connections[id].stall = Some(Stall { since, retransmissions, timer });
-        let at = next.min(self.gives_up_at(id, since)).max(self.now);
-        self.queue.push(at, Next::Retransmit { end: id, timer });
+        let due = next.min(self.gives_up_at(id, since)).max(self.now);
+        self.connections[id].stall = Some(Stall { since, retransmissions, due, timer });
+        self.queue.push(due, Next::Retransmit { end: id, timer });
+    }
+
+    /// Tells the monitors about the lock's messages that now wait only for a backoff to end.
+    pub(in crate::world) fn report_backoffs(&mut self) {
+        // The heal ends every backoff.
+        if self.now >= Time::ZERO + self.plan.heal_at {
+            return;
+        }
+        for id in self.connections.ids() {
+            let end = &self.connections[id];
+            let Some(Stall { due, .. }) = end.stall.filter(|_| end.has_unsent()) else { continue };
+            let (from, to) = self.connections.slots(id);
+            let nodes = [self.nodes[from].id, self.nodes[to].id];
+            let is_open = self.nodes[to].has_power && self.links.blocking(from, to).next().is_none();
+            if is_open && !nodes.contains(&NodeId::Storage) {
+                nodes.into_iter().for_each(|node| self.observer.held_back(node, due));
+            }
+        }
     }
 
     fn gives_up_at(&self, id: EndId, since: Time) -> Time {

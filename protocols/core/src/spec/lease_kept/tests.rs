@@ -406,3 +406,14 @@ fn grants_from_servers_that_report_nothing_are_not_denied() {
     let verdict = History::new().takes(1, 1, None).judge(plain());
     assert_eq!(verdict, Verdict::not_exercised("no grant or lease was observed on the servers"));
 }
+
+#[test]
+fn a_backoff_excuses_an_expiry_only_for_half_a_lease() {
+    let held_back_until = |millis| {
+        let mut monitor = renewing();
+        monitor.held_back(ClientId(1).into(), Time::ZERO + Duration::from_millis(millis));
+        holds().at(10_000).expired(1, 1).owners(1, []).judge(monitor)
+    };
+    assert_eq!([11_000, 5_100].map(held_back_until), [Verdict::Held, Verdict::Held]);
+    assert!(held_back_until(4_900).is_broken());
+}

@@ -49,7 +49,7 @@ impl Count {
         }
         if before && !now {
             self.many -= 1;
-            self.until = Some(at);
+            self.until = self.until.max(Some(at));
         }
     }
 
@@ -62,19 +62,30 @@ impl Count {
 fn calm_for(any: bool, until: Option<Time>, at: Time) -> Duration {
     match until {
         _ if any => Duration::ZERO,
-        Some(until) => at.since(until),
+        Some(until) => at.since(until.min(at)),
         None => Duration::MAX,
     }
 }
 
 impl TroubledNodes {
-    /// Records an event of the host at a node.
-    pub(super) fn observe(&mut self, at: Time, node: NodeId, event: HostEvent) {
-        let trouble = match node {
+    fn trouble(&mut self, node: NodeId) -> &mut Trouble {
+        match node {
             NodeId::Client(client) => self.clients.at(client.index()),
             NodeId::Server(server) => self.servers.at(server.index()),
             NodeId::Storage => &mut self.storage,
-        };
+        }
+    }
+
+    /// Records that a fault affects a node until this time, even after it has ended.
+    pub(super) fn prolong(&mut self, node: NodeId, until: Time) {
+        let trouble = self.trouble(node);
+        trouble.until = trouble.until.max(Some(until));
+        self.all.until = self.all.until.max(Some(until));
+    }
+
+    /// Records an event of the host at a node.
+    pub(super) fn observe(&mut self, at: Time, node: NodeId, event: HostEvent) {
+        let trouble = self.trouble(node);
         let before = *trouble;
         match event {
             HostEvent::Started(_) => trouble.down = false,
@@ -89,11 +100,12 @@ impl TroubledNodes {
             HostEvent::Healed => {}
         }
         if before.any() && !trouble.any() {
-            trouble.until = Some(at);
+            trouble.until = trouble.until.max(Some(at));
         }
-        self.all.change(at, before.any(), trouble.any());
+        let after = *trouble;
+        self.all.change(at, before.any(), after.any());
         if let NodeId::Server(_) = node {
-            self.down.change(at, before.down, trouble.down);
+            self.down.change(at, before.down, after.down);
         }
     }
 
