@@ -4,7 +4,7 @@ use crate::any_lock::AnyLock;
 use crate::determinism;
 use crate::promise::promised;
 use crate::scenario::{LEASE, Scenario, SettingsTable};
-use locklab_contract::contract::{Erased, Guarantee, Promise, Protocol, Semantics};
+use locklab_contract::contract::{Assumption, Erased, Guarantee, Promise, Protocol, Semantics};
 use locklab_contract::text::parse_duration;
 use locklab_contract::time::Time;
 use locklab_protocols::profiles::Product;
@@ -53,6 +53,13 @@ impl AnyLock for SimulatedLock {
             let lease = self.lock.configured_lease().or_else(|| time(fields.get(LEASE)?));
             if let Some(lease) = lease {
                 promise.fit_to(lease, fields.values().filter_map(time).sum());
+            }
+        }
+        // A product's real client may read the wall clock where its profile does not.
+        let assumptions = promises.iter_mut().flat_map(|promise| &mut promise.assumes);
+        for assumption in assumptions.filter(|_| self.product.is_some()) {
+            if let Assumption::ServerClocksJumpAtMost(most) = *assumption {
+                *assumption = Assumption::ClocksJumpAtMost(most);
             }
         }
         // A lock on one server promises no agreement, but must follow its specification.
