@@ -47,6 +47,26 @@ impl Deployment {
         Ok(Self { file, numbers, placement, network })
     }
 
+    /// Returns it with these overrides where it has none of its own.
+    #[must_use]
+    pub fn or(&self, others: &Overrides) -> Self {
+        let own = &self.numbers;
+        let numbers = Overrides {
+            lease: own.lease.or(others.lease),
+            hold: self.job().or(others.hold),
+            round_trip: own.round_trip.or(others.round_trip),
+            pause: own.pause.or(others.pause),
+            clock_rate: own.clock_rate.or(others.clock_rate),
+        };
+        Self { numbers, ..self.clone() }
+    }
+
+    /// Returns it with another lease.
+    #[must_use]
+    pub fn with_lease(&self, lease: Duration) -> Self {
+        Self { numbers: Overrides { lease: Some(lease), ..self.numbers }, ..self.clone() }
+    }
+
     /// Returns true if it changes nothing.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()

@@ -1,42 +1,50 @@
 //! The questions that the fault tests and `compare` ask of every lock, such as "what if the holder
 //! pauses?".
 //!
-//! A question is a row of the table, and a space of faults. A cell is the worst result of a search
-//! in that space:
+//! A question is a row of the table, and a kind of fault. One search answers it for every command,
+//! and for simulated locks as for real ones:
 //!
-//! 1. A [`Setup`] has the base scenario and the sizes of the faults, which all locks share.
-//! 2. A [`Subject`] is one lock, with the roles and events at which its faults can be aimed.
-//! 3. [`Subject::search`] runs [`Case`]s of one row, and returns [`Evidence`].
+//! 1. A [`Setup`] has the system, which all locks share.
+//! 2. A [`Subject`] is one lock, with the time after which all its timeouts have passed.
+//! 3. A run without faults gives a [`timeline`], and each of its instants an [aim](aims).
+//! 4. [`harm`] finds the smallest fault that loses data, and [`service`] the smallest that costs a
+//!    holder its job, and the waits. A [`random`] pass can then only make these results worse.
+//!
+//! Each run is a [`Case`], whose name is enough to replay it. The results are [`Evidence`].
 //!
 //! The general [search](crate::search) cannot serve here: it stays within a lock's promises, and
 //! adds any kind of fault. A row has one kind, and is most interesting outside the promises.
 
+mod aims;
 mod case;
 mod evidence;
 mod generate;
+mod harm;
+mod lineage;
 mod name;
-mod pool;
-mod probes;
+mod random;
 mod search;
+mod service;
 mod setup;
 mod space;
-mod starting_points;
 mod step;
 mod subject;
+mod timeline;
+mod timeouts;
 mod trial;
+mod words;
 
 pub use case::Case;
-pub use evidence::{BrokenPromise, Evidence, Harm, RunId, SafetyEvidence, Stall, Worst};
-pub use probes::{JobOutcome, JobTrial};
+pub use evidence::{
+    BrokenPromise, Companion, Evidence, Harm, Limit, RunId, SafetyEvidence, Stall, Survival, Worst,
+};
+pub use search::{Goals, Task};
 pub use setup::Setup;
 pub use subject::{Subject, WARM_UP};
 pub use trial::is_inconclusive;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-/// The shortest additional wait that counts as a stall.
-pub const STALL_MS: u64 = 1_000;
 
 /// The smallest cluster of a lock without servers: the others must be a majority without the holder.
 pub const MIN_PEERS: usize = 3;
@@ -49,6 +57,9 @@ pub const FENCED: &str = "-fenced";
 
 /// The suffix of a question that asks for its longest stall.
 pub const STALL: &str = "-stall";
+
+/// The suffix of a question that asks for the run in which the holder loses its job.
+pub const ABORT: &str = "-abort";
 
 /// The name of the scenario that measures costs, with one client and no fault.
 pub const COST: &str = "compare-cost";
@@ -75,14 +86,16 @@ pub enum Question {
     ClocksDrift,
 }
 
-/// One of the three results in a cell.
+/// One of the four results for a lock and a question.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Objective {
     /// The worst harm if the storage ignores tokens.
     Unfenced,
     /// The worst harm if it checks them.
     Fenced,
-    /// The longest stall.
+    /// The fault that costs a holder its job.
+    Abort,
+    /// The longest wait.
     Stall,
 }
 
@@ -139,31 +152,19 @@ impl Question {
             match name.strip_prefix(question.name())? {
                 "" => Some((question, Objective::Unfenced)),
                 FENCED => Some((question, Objective::Fenced)),
+                ABORT => Some((question, Objective::Abort)),
                 STALL => Some((question, Objective::Stall)),
                 _ => None,
             }
         })
     }
 
-    /// The other rows whose faults also occur in this one. It is never safer than they are.
-    pub fn includes(self) -> &'static [Self] {
-        match self {
-            Self::NoFault => &[],
-            Self::WriteDelayed | Self::ClockJumps | Self::ClocksDrift => {
-                &[Self::HolderPartitioned, Self::NoFault]
-            }
-            Self::ServerLosesDisk => {
-                &[Self::ServerRestarts, Self::ServersPartitioned, Self::NoFault]
-            }
-            Self::RegionLost => &[Self::ServerLost, Self::NoFault],
-            _ => &[Self::NoFault],
-        }
-    }
-
-    /// Returns true if a partition can accompany its fault.
-    pub fn adds_partitions(self) -> bool {
-        let mut included = self.includes().iter();
-        included.any(|row| matches!(row, Self::HolderPartitioned | Self::ServersPartitioned))
+    /// Returns true if its fault has a size, and does not last for good.
+    pub fn has_size(self) -> bool {
+        !matches!(
+            self,
+            Self::HolderCrashes | Self::ServerLost | Self::ServerLosesDisk | Self::RegionLost
+        )
     }
 
     /// Splits the name of a scenario into its question and the numbers after that.

@@ -83,7 +83,12 @@ pub struct Exploration {
     pub eagerness: u64,
     /// Whether [`Explored::events`] are recorded. That costs much less than a trace.
     pub records_events: bool,
+    /// Sees each recorded event. The run ends once it returns true.
+    pub is_decided: Option<Decider>,
 }
+
+/// Returns true at the event after which the rest of a run does not matter.
+pub type Decider = Box<dyn FnMut(TriggerEvent) -> bool + Send>;
 
 /// An event that a node reported, and that a fault could wait for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

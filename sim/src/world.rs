@@ -28,7 +28,7 @@ pub(crate) use explore::Explorer;
 
 use crate::aim::{AimContext, slot_of};
 use crate::budget::{Budget, EarlyEnd, frame, memory_fed, spent_at_start};
-use crate::explore::TriggerEvent;
+use crate::explore::{Decider, TriggerEvent};
 use crate::fault_engine::{Engine, ScheduledAction};
 use crate::links::Links;
 use crate::load::Station;
@@ -112,6 +112,7 @@ pub(crate) struct World {
     surveyor: Option<Box<Surveyor>>,
     /// The trigger events so far, if an exploration records them.
     events: Option<Vec<TriggerEvent>>,
+    is_decided: Option<Decider>,
     /// Absent in a run without faults, in which the observer does not follow the holders.
     deadlines: Option<Box<Deadlines>>,
     /// The nodes that have lost synced data, each with the fault that destroyed it.
@@ -163,6 +164,7 @@ impl World {
             script: None,
             surveyor: None,
             events: None,
+            is_decided: None,
             data_losses: Vec::new(),
             panic: None,
             generations: 0,
@@ -361,8 +363,12 @@ impl World {
             deadlines.observe(&event);
         }
         self.observer.observe(self.now, node, event);
-        if let Some(events) = &mut self.events {
-            events.extend(trigger.map(|trigger| TriggerEvent { at: self.now, node, trigger }));
+        if let (Some(events), Some(trigger)) = (&mut self.events, trigger) {
+            let event = TriggerEvent { at: self.now, node, trigger };
+            events.push(event);
+            if self.is_decided.as_mut().is_some_and(|is_decided| is_decided(event)) {
+                self.end = self.now;
+            }
         }
         if self.plan.faults.is_empty() {
             return;

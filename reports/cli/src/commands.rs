@@ -7,7 +7,6 @@ mod adapter;
 mod check;
 mod choose;
 mod compare;
-mod envelope;
 mod examples;
 mod explore;
 mod gate;
@@ -64,9 +63,6 @@ pub(crate) enum Command {
     /// Shrink a saved failure to a minimal example
     #[command(after_help = examples::SHRINK)]
     Shrink(shrink::Shrink),
-    /// Measure how much of each fault a lock tolerates, compared with what it promises
-    #[command(after_help = examples::ENVELOPE)]
-    Envelope(envelope::Envelope),
     /// Choose a lease duration, from its pause limit and its takeover time
     #[command(after_help = examples::LEASE)]
     Lease(lease::Lease),
@@ -157,7 +153,6 @@ impl Command {
             Self::Search(search) => search.jobs.limit(|| search.run(terminal)),
             Self::Replay(options) => replay::run(&options),
             Self::Shrink(shrink) => shrink.run(),
-            Self::Envelope(envelope) => envelope.jobs.limit(|| envelope.run(terminal)),
             Self::Lease(lease) => lease.run(terminal),
             Self::Load(load) => load.run(terminal),
             Self::Gate(gate) => gate.jobs.limit(|| gate.run(terminal)),

@@ -6,15 +6,13 @@ use std::io::Read;
 use std::path::Path;
 
 /// For each kind: its schema without the version, its name, and the command that writes it.
-const KINDS: [(&str, &str, &str); 8] = [
+const KINDS: [(&str, &str, &str); 6] = [
     ("report", "a report", "compare --json FILE"),
     ("baseline", "a baseline", "gate --baseline FILE --report REPORT --update"),
     ("test", "a report of `test`", "test ADAPTER --json FILE"),
     ("check", "a model-checking report", "check --json FILE"),
     ("search", "a search summary", "search --json FILE"),
-    ("envelope-state", "an envelope state file", "envelope --state FILE"),
     ("load", "a load report", "load --json FILE"),
-    ("envelope", "an envelope report", "envelope --json FILE"),
 ];
 
 /// Returns the command that writes the kind of file with this name.

@@ -1,4 +1,4 @@
-//! Self-contained HTML pages for reports, envelopes and single runs.
+//! Self-contained HTML pages for reports and single runs.
 //!
 //! A page embeds its styles, scripts and data, and its content security policy blocks everything
 //! else. Reports may be untrusted, so the policy allows only Locklab's script, by hash, and that
@@ -9,10 +9,10 @@
 //! five megabytes, and zooming a timeline requires a new layout. A charting library would be larger
 //! than all of this code.
 
+mod bar;
 mod choice;
 mod costs;
 mod data;
-mod envelope;
 mod explorer;
 mod lease;
 mod lease_note;
@@ -32,7 +32,6 @@ mod texts;
 
 pub use choice::recommendation;
 pub(crate) use data::runs as run_data;
-pub use envelope::envelope;
 pub use explorer::explorer;
 pub use lease::leases;
 pub use load::load;

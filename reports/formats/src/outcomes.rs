@@ -4,39 +4,35 @@
 //! depends only on the runs of its own lock.
 
 mod answer;
+mod blocks;
 mod column;
-mod differences;
 pub(crate) mod elections;
-mod known;
+mod lessons;
 mod searches;
+mod stored;
 mod sweep;
+mod words;
 
-pub(crate) use answer::Word;
 pub use answer::{Answer, Example, Safety};
+pub(crate) use blocks::Block;
 pub use elections::Election;
 pub use searches::{Searches, Violation, Witness};
 pub use sweep::Sweep;
+pub(crate) use words::Word;
 
 use crate::report::{Report, ReportProtocol};
-use locklab_comparison::costs::Costs;
-use locklab_limits::advice::Column;
-use locklab_limits::envelope::LeaseTime;
 use locklab_scenarios::program;
-use locklab_scenarios::questions::{COST, FENCED, Question, RunId, STALL};
+use locklab_scenarios::questions::{ABORT, COST, FENCED, Question, RunId, STALL};
 use locklab_scenarios::replay_commands::{ReplayCommands, quoted_lock};
-use std::collections::BTreeMap;
 
-/// The number of runs that must exercise a promise before a cell says "safe".
-const SAFE_RUNS: u64 = 30;
-
-/// Marks a violation that the search of the row did not find.
+/// Marks a violation of a real product that its simulation does not show.
 const KNOWN_MARK: &str = "†";
 
-/// Marks a row whose fault can coincide with a partition.
-const PARTITION_MARK: &str = "*";
+/// Marks a harm that needs a narrow window.
+const RACE_MARK: &str = "*";
 
 /// The heading of the table.
-pub(crate) const TITLE: &str = "Worst outcome of each fault, without fencing / with fencing";
+pub(crate) const TITLE: &str = "How much of each fault a lock takes";
 
 /// The outcomes of all locks of a report.
 #[derive(Clone, Debug)]
@@ -51,24 +47,20 @@ pub(crate) struct OutcomeTable<'a> {
 #[derive(Clone, Debug)]
 pub(crate) struct Row {
     pub(crate) question: Question,
-    /// The size of the fault, as in "up to 15 s".
-    pub(crate) size: String,
     pub(crate) answers: Vec<Answer>,
 }
 
 impl<'a> OutcomeTable<'a> {
     /// Returns the table, unless the report is incomplete or did not run the questions.
     pub(crate) fn of(report: &'a Report) -> Option<Self> {
-        let searches = report.searches.as_ref().filter(|searches| !searches.bounds.is_empty());
-        let questions =
-            searches.map_or(Question::ALL.to_vec(), |it| it.bounds.keys().copied().collect());
+        let searches = report.searches.as_ref().filter(|searches| !searches.evidence.is_empty());
+        let mut questions =
+            searches.map_or(Question::ALL.to_vec(), |it| it.evidence.iter().map(|it| it.row).collect());
+        questions.sort();
+        questions.dedup();
         let row = |question: Question| {
-            let mark = if question.adds_partitions() { PARTITION_MARK } else { "" };
-            let bound = searches.and_then(|searches| searches.bounds.get(&question));
-            let locks = report.protocols.iter();
-            let answers = locks.map(|lock| Answer::of(report, &lock.name, question));
-            let size = bound.map(|bound| format!("{bound}{mark}")).unwrap_or_default();
-            Row { question, size, answers: answers.collect() }
+            let answers = report.protocols.iter().map(|lock| Answer::of(report, &lock.name, question));
+            Row { question, answers: answers.collect() }
         };
         let has_questions = report.scenarios.iter().any(|scenario| scenario.call == COST)
             && report.scenarios.len() >= Question::ALL.len();
@@ -103,61 +95,26 @@ impl<'a> OutcomeTable<'a> {
         scenarios.find(|it| it.call == run.scenario).map_or(&run.scenario, |it| &it.name)
     }
 
-    /// The rows of limits and costs, each with one cell per lock.
-    pub(crate) fn costs(&self) -> Vec<(&'static str, Vec<String>)> {
-        let Some(searches) = self.searches else { return Vec::new() };
-        let row = |cell: &dyn Fn(&Costs) -> Option<String>| {
-            let cells = self.locks().iter().map(|it| searches.costs.get(&it.name).and_then(cell));
-            cells.map(|cell| cell.unwrap_or_else(|| "-".to_owned())).collect()
-        };
-        let ratio = |count: Option<u64>, unit: f64| Some(format!("{:.1}", count? as f64 / unit));
-        let limit = |time: fn(&Column) -> LeaseTime| {
-            let times = self.locks().iter().map(|it| self.column(&it.name).map(time));
-            times.map(|time| time.unwrap_or_default().words()).collect()
-        };
-        let limits = [
-            ("tolerated pause", limit(|it| it.tolerated_pause)),
-            ("takeover", limit(|it| it.takeover)),
-        ];
-        let costs = [
-            ("servers", row(&|it| Some(it.servers.to_string()))),
-            ("uncontended latency", row(&|it| it.latency_us.map(latency))),
-            ("messages per grant", row(&|it| ratio(it.messages_per_grant_permille, 1e3))),
-            ("syncs per grant", row(&|it| ratio(it.syncs_per_grant_permille, 1e3))),
-            ("idle messages per s", row(&|it| ratio(it.idle_messages_per_minute, 60.0))),
-        ];
-        limits.into_iter().filter(|_| self.shows_limits()).chain(costs).collect()
-    }
-
     /// Explains the words and marks that occur in the table.
     pub(crate) fn legend(&self) -> String {
         let mut text = match self.searches {
-            Some(_) => format!(
-                "A fault with {PARTITION_MARK} may coincide with partitions, after which connections \
-                 deliver their messages late. A stall is the longest extra wait found for any client, under light load."
-            ),
-            None => {
-                "This report has no searches, so worse results are possible; run `compare` again."
-                    .to_owned()
+            Some(searches) if searches.evidence.iter().any(|it| it.reach.is_some()) => {
+                "Amounts are for the worst timing and job. Waits are for a lasting fault, or a restart after 1 s."
             }
-        };
-        text += " Unless noted, clients check their local view of the lock before each \
-            write. With fencing, the storage also rejects stale tokens on reads and writes, so a \
-            second holder does not count.";
-        if self.shows_limits() {
-            text += " The tolerated pause is for the longest job, at the worst timing and without \
-                fencing. The takeover is the wait after the holder's machine fails.";
+            _ => "This report is from an earlier release, and has no amounts; run `compare` again.",
         }
-        let answers = self.rows.iter().flat_map(|row| &row.answers);
-        let mut results = answers.flat_map(|answer| [&answer.unfenced, &answer.fenced]);
-        let meanings = results.clone().filter_map(|it| Some((it.words(), it.meaning()?)));
-        for (words, meaning) in BTreeMap::from_iter(meanings).into_iter().rev() {
-            text += &format!(" The result \"{words}\" means that {meaning}.");
-        }
-        if results.any(Safety::is_marked) {
-            text += &format!(
-                " A result with {KNOWN_MARK} needs a longer fault, a longer job, the worst timing or the real library."
-            );
+        .to_owned();
+        let lines = self.blocks().into_iter().flat_map(|block| block.lines);
+        let texts = Vec::from_iter(lines.flat_map(|line| line.words).map(|word| word.text));
+        let meanings = [
+            ("safe", "\"Safe\" is promised by the lock, and no run violated it."),
+            (RACE_MARK, "A harm with * needs a window of under 100 ms."),
+            (KNOWN_MARK, "An amount with † is that of the real product."),
+            ("bad tokens", "Bad tokens repeat or decrease, but no run lost an update."),
+            ("no work done", "With \"no work done\", your job never finishes."),
+        ];
+        for (_, meaning) in meanings.iter().filter(|(word, _)| texts.iter().any(|it| it.contains(word))) {
+            text += &format!(" {meaning}");
         }
         text
     }
@@ -176,7 +133,7 @@ impl<'a> OutcomeTable<'a> {
         let calls = self.report.calls();
         (
             format!(
-                "To see the run behind a cell, name its row and lock; the row can end in `{FENCED}` or `{STALL}`:"
+                "To see a cell's run, name its row, with `{FENCED}`, `{ABORT}` or `{STALL}` for the later blocks:"
             ),
             format!("{} run {row} {lock}{}", program::call(), calls.options()),
         )

@@ -71,7 +71,7 @@ fn help_tells_the_exit_codes() {
 fn help_groups_commands_by_task_and_each_has_examples() {
     let help = stdout(&locklab(&["--help"]));
     assert!(help.contains("Test your code:\n  test "), "{help}");
-    for name in ["mutants", "shrink", "envelope"] {
+    for name in ["mutants", "shrink", "lease"] {
         assert!(help.contains(&format!("\n  {name} ")), "{help}");
         assert!(
             stdout(&locklab(&["help", name])).contains(&format!("Examples:\n  locklab {name}"))
@@ -196,7 +196,7 @@ fn bad_input_gets_one_clear_message() {
     let no_lease = "error: `--lease` has no effect: the selected locks do not use a lease in the selected scenarios\n";
     let cases: [(&[&str], String); 12] = [
         (&["run", "calm", "--protocol", "postgres", "--lease", "3s"], no_lease.to_owned()),
-        (&["envelope", "ticket", "--over", "pause", "--lease", "3s"], no_lease.to_owned()),
+        (&["compare", "ticket", "--lease", "3s"], no_lease.to_owned()),
         (
             &["compare", "--protocol", "tttl"],
             "error: unknown lock `tttl`; did you mean `ttl`?\n".to_owned(),

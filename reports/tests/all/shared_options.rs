@@ -5,7 +5,7 @@ use crate::program::{locklab, locklab_in, stderr, stdout};
 #[test]
 fn every_command_that_runs_an_adapter_has_them() {
     for (command, flags) in [
-        ("run,compare,search,envelope,real,test", "--option --jobs --lease"),
+        ("run,compare,search,real,test", "--option --jobs --lease"),
         ("gate", "--option --jobs"),
         ("adapter check", "--option --lease"),
         ("replay,shrink", "--option"),

@@ -42,8 +42,6 @@ fn assert_keeps_keys(command: &str, file: &str) {
 
 #[test]
 fn limits_and_advice_keep_their_keys() {
-    let envelope = "envelope ttl --over pause --seeds 1 --guarantee mutual-exclusion";
-    assert_keeps_keys(envelope, "envelope.json");
     assert_keeps_keys("lease ttl --leases 2s,5s --pause 3s --seeds 1", "leases.json");
     assert_keeps_keys("choose --impact waste --have shedlock", "choice.json");
 }

@@ -4,7 +4,6 @@
 //! the time that it takes. Then what it was to write is there as it was before, or whole; and the
 //! same command, run again to its end, gives what it would have given. A few kills of each are
 //! tried here; more with `LOCKLAB_KILLS=50 cargo test -p locklab --test processes kill`.
-use locklab_formats::envelope::EnvelopeState;
 use locklab_formats::gate::Baseline;
 use locklab_formats::report::Report;
 use locklab_scenarios::artifact::Artifact;
@@ -168,40 +167,3 @@ pub(crate) fn an_artifact_is_whole_or_not_there_and_a_search_begins_again() {
     assert_eq!(read(&folder.path().join("s.json")), whole, "the search begins again");
 }
 
-pub(crate) fn an_envelope_goes_on_and_ends_as_one_that_was_never_killed() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let of = |json, state| {
-        [
-            "envelope", "ttl", "raft", "--over", "pause", "--seeds", "2", "--json", json,
-            "--state", state,
-        ]
-    };
-    let path = |name: &str| folder.path().join(name);
-    to_the_end(folder.path(), &of("whole.json", "whole-state.json"));
-    let (whole, whole_state) = (read(&path("whole.json")), read(&path("whole-state.json")));
-    let look = || {
-        if let Ok(text) = std::fs::read_to_string(path("state.json")) {
-            EnvelopeState::from_json(&text, 1, 2).expect("a state is whole");
-        }
-        if let Ok(text) = std::fs::read_to_string(path("end.json")) {
-            assert!(text == whole, "half an envelope");
-        }
-    };
-    let reset = || {
-        let _ = std::fs::remove_file(path("state.json"));
-        let _ = std::fs::remove_file(path("end.json"));
-    };
-    killed(folder.path(), &of("end.json", "state.json"), reset, look);
-    // Killed over and over without a reset it comes to its end, and to the same end.
-    reset();
-    for millis in [40, 80, 160, 320] {
-        let mut child = start(folder.path(), &of("end.json", "state.json"));
-        sleep(Duration::from_millis(millis));
-        child.kill().expect("it can be killed");
-        child.wait().expect("it is dead");
-        look();
-    }
-    to_the_end(folder.path(), &of("end.json", "state.json"));
-    assert_eq!(read(&path("end.json")), whole);
-    assert_eq!(read(&path("state.json")), whole_state);
-}

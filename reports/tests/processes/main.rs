@@ -50,7 +50,6 @@ fn everywhere() -> Vec<(&'static str, fn())> {
         kill::a_report_is_whole_or_as_it_was,
         kill::a_baseline_is_whole_or_as_it_was,
         kill::an_artifact_is_whole_or_not_there_and_a_search_begins_again,
-        kill::an_envelope_goes_on_and_ends_as_one_that_was_never_killed,
         mutants::a_trial_that_aborts_costs_its_own_row_only,
         mutants::what_was_tried_is_kept_and_only_the_rest_is_tried_again,
     ]

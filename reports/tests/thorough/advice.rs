@@ -1,4 +1,4 @@
-//! The advice of `choose`, `lease`, `envelope` and `compare` holds at the worst timing.
+//! The advice of `choose`, `lease` and `compare` holds at the worst timing.
 
 mod attack;
 mod combinations;
@@ -50,18 +50,10 @@ fn assert_replay_loses_an_update(text: &str) {
 }
 
 #[test]
-fn lease_and_envelope_agree_on_a_pause_just_before_a_renewal() {
+fn lease_finds_a_pause_just_before_a_renewal() {
     let phrases = ["30 s 19 s", "60 s 39.9 s", "None of these leases tolerates pauses of 45 s"];
     let text = assert_prints("lease redisson --pause 45s --leases 30s,60s", 0, &phrases);
     assert_replay_loses_an_update(&text);
-    let envelope = "--over pause --guarantee mutual-exclusion --lease 30s --seeds 2";
-    let text = assert_prints(
-        &format!("envelope redisson {envelope} --pause 21s"),
-        0,
-        &["holds at 19.0", "VIOLATED at your"],
-    );
-    assert_replay_loses_an_update(&text);
-    assert_prints(&format!("envelope redis-py {envelope}"), 0, &["holds at 28.9"]);
     assert_prints("lease redis-py --leases 30s", 0, &["jobs of up to 1 s", "30 s 28.9 s"]);
 }
 

@@ -134,7 +134,7 @@ pub(crate) fn all_well(browser: &Path, page: &Path, kind: &str) {
         assert_eq!(console, "", "nothing may be written to the console");
         let bad: Vec<&String> = found.iter().filter(|line| !line.starts_with("ok: ")).collect();
         assert!(bad.is_empty(), "{kind}, {screen:?}: {bad:#?}");
-        let least = if ["envelope", "failover"].contains(&kind) { 4 } else { 8 };
+        let least = if ["charts", "failover"].contains(&kind) { 4 } else { 8 };
         assert!(found.len() >= least, "{kind}, {screen:?}: it looked at too little: {found:#?}");
     }
 }
@@ -185,16 +185,15 @@ fn charts_are_for_everybody() {
     let folder = tempfile::tempdir().expect("a folder");
     let page = folder.path().join("charts.html");
     let name = page.display().to_string();
-    let envelope = ["envelope", "ttl", "--over", "pause", "--over", "loss", "--seeds", "2"];
     let leases = ["lease", "ttl", "redlock", "--leases", "2s,10s", "--pause", "4s", "--seeds", "2"];
     let load = ["load", "ttl", "redlock", "--rate", "10", "--rate", "100", "--seeds", "1"];
     let choice = ["choose", "--impact", "damage", "--have", "redis,kubernetes", "--seeds", "1"];
     let found = folder.path().join("findings").display().to_string();
     let search =
         ["search", "--protocol", "ttl-naive", "--runs", "40", "--no-shrink", "--out", &found];
-    for command in [&envelope[..], &leases[..], &load[..], &choice[..], &search[..]] {
+    for command in [&leases[..], &load[..], &choice[..], &search[..]] {
         makes_a_page(&[command, &["--quiet", "--html", &name]].concat());
-        all_well(&browser, &page, "envelope");
+        all_well(&browser, &page, "charts");
     }
 }
 

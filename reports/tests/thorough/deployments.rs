@@ -1,6 +1,7 @@
 //! Answers for the user's own numbers, settings and regions.
 
 mod columns;
+pub(crate) mod formulas;
 mod input;
 mod properties;
 mod public_questions;
@@ -8,13 +9,13 @@ mod regions;
 
 use crate::outcomes::cell;
 use crate::program::{locklab_in, stderr, stdout};
-use locklab_formats::envelope::LeaseReport;
+use locklab_formats::leases::LeaseReport;
 use locklab_formats::load::LoadReport;
 use locklab_formats::report::Report;
 use locklab_limits::advice::Column;
-use locklab_limits::envelope::{LeaseRow, LeaseTime};
+use locklab_limits::advice::{LeaseRow, LeaseTime};
 use locklab_scenarios::questions::Question::*;
-use locklab_scenarios::questions::{Question, Stall};
+use locklab_scenarios::questions::{Objective, Question, Stall};
 use serde_json::Value;
 use std::process::Output;
 
@@ -76,7 +77,7 @@ fn latency_us(results: &Report, lock: &str) -> Option<u64> {
 fn stall(results: &Report, lock: &str, row: Question) -> Option<u64> {
     match cell(results, lock, row).stall.expect("a stall").result {
         Stall::Millis(millis) => Some(millis / 1000),
-        Stall::Endless => None,
+        Stall::UntilHealed | Stall::Endless => None,
     }
 }
 
@@ -112,17 +113,8 @@ fn a_crashed_holder_blocks_the_others_for_one_lease() {
         );
     }
     assert_eq!(cell(&results, "ttl", HolderPauses).unfenced.words(), "lost update");
-    // Mutual exclusion says nothing about a write that arrives late.
-    assert_eq!(cell(&results, "ttl-watchdog", WriteDelayed).unfenced.words(), "none found");
-}
-
-#[test]
-fn a_pause_within_the_limit_is_harmless_and_one_beyond_it_is_not() {
-    let page = |pause| {
-        Project::new().page(&format!("compare ttl --lease 30s --pause {pause} --hold 1s --seeds 2"))
-    };
-    assert!(page("12s").contains("These pauses are harmless to ttl."));
-    assert!(page("29s").contains("ttl is unsafe without fencing when the holder pauses"));
+    // With a partition, the holder stops renewing while its write is late.
+    assert_eq!(cell(&results, "ttl-watchdog", WriteDelayed).text(Objective::Unfenced), "9.8 s + a partition");
 }
 
 #[test]
@@ -147,11 +139,7 @@ fn a_lease_can_last_for_hours_and_the_table_says_what_it_shortened() {
     assert_eq!(seconds(project.lease("ttl --leases 5m").tolerates), 298);
     assert_eq!(seconds(project.lease("shedlock --leases 6h --hold 1h").wait) / 60, 360);
     let page = project.page("compare ttl-watchdog --lease 1h --hold 30days --seeds 1");
-    for note in
-        ["built-in scenarios that", "were shortened to 2 h", "search of ttl-watchdog was shortened"]
-    {
-        assert!(page.contains(note), "{page}");
-    }
+    assert!(page.contains("built-in scenarios that") && page.contains("holder-pauses 39 min"), "{page}");
 }
 
 #[test]
@@ -225,6 +213,9 @@ fn all_commands_start_from_the_same_file() {
         assert_eq!((column.tolerated_pause, column.takeover), (lease.tolerates, lease.wait));
         assert_eq!(choice["pause"]["pause_ms"].as_u64(), lease.tolerates.millis(), "{lock}");
         assert_eq!(choice["takeover_ms"].as_u64(), lease.wait.millis(), "{lock}");
+        let about = project.page(&format!("about {lock}"));
+        let usual = project.lease(&format!("{lock} --leases {}", if lock == "ttl" { "10s" } else { "30s" }));
+        assert!(about.contains(&usual.tolerates.words()) && about.contains(&usual.wait.words()), "{about}");
         assert!(latency_us(&results, lock).unwrap() > 230_000, "the farthest client counts");
     }
     let lease = project.lease("ttl --system prod.toml --leases 30s");
@@ -254,10 +245,5 @@ fn the_next_holder_does_not_overtake_the_last_write_of_a_raft_client() {
         let lease = project.lease(&format!("{lock} --leases 30s"));
         assert_eq!(seconds(lease.tolerates), 19, "{lock}");
         assert!(project.replay(&lease.replay.unwrap()).contains("no-lost-update violated"));
-    }
-    for lock in ["raft", "two-phase"] {
-        let choice = project.page(&format!("choose --impact waste --have {lock} --json"));
-        let choice: Value = serde_json::from_str(&choice).unwrap();
-        assert_eq!(choice["candidates"][0]["partition"]["verdict"], "safe", "{lock}");
     }
 }

@@ -100,6 +100,6 @@ macro_rules! tests {
 }
 
 tests! {
-    scenario, run, report, model_report, baseline, summary, envelope_state, mutant, mutation_score, finding,
+    scenario, run, report, model_report, baseline, summary, mutant, mutation_score, finding,
     schedule, history, edn, frame, disk,
 }

@@ -8,7 +8,6 @@ use crate::program::{command, locklab_in, stderr, stdout};
 use crafted::{HOSTILE, crafted, extreme};
 use locklab_contract::contract::Guarantee;
 use locklab_formats::checks::ModelReport;
-use locklab_formats::envelope::EnvelopeReport;
 use locklab_formats::gate::Baseline;
 use locklab_formats::html;
 use locklab_formats::report::Report;
@@ -130,22 +129,6 @@ fn no_text_of_a_report_becomes_a_script() {
     let broken = report.failures.first().expect("something broke");
     fs::write(&page, html::run(broken, HOSTILE, &[HOSTILE], None)).expect("written");
     all_well(&browser, &page, "run");
-}
-
-#[test]
-#[ignore = "needs Chromium"]
-fn no_text_of_an_envelope_becomes_a_script() {
-    let browser = browser();
-    let folder = tempfile::tempdir().expect("a folder");
-    let small =
-        ["envelope", "ttl", "--over", "pause", "--seeds", "1", "--quiet", "--json", "e.json"];
-    locklab_in(folder.path(), &small);
-    let text = fs::read_to_string(folder.path().join("e.json")).expect("it was written");
-    let envelope = |text: &str| serde_json::from_str::<EnvelopeReport>(text);
-    let text = crafted(&text, &[], &|text| envelope(text).is_ok());
-    let page = folder.path().join("page.html");
-    fs::write(&page, html::envelope(&envelope(&text).expect("an envelope"))).expect("written");
-    all_well(&browser, &page, "envelope");
 }
 
 #[test]

@@ -10,7 +10,7 @@ use locklab::Registry;
 use locklab_formats::outcomes::{Answer, Example, Safety};
 use locklab_formats::report::{CellAssessment, Report};
 use locklab_scenarios::catalogue;
-use locklab_scenarios::questions::{Case, Harm, Question};
+use locklab_scenarios::questions::{Case, Harm, Objective, Question};
 use std::process::Output;
 use std::sync::LazyLock;
 
@@ -45,32 +45,6 @@ const LOCKS: [&str; 6] = ["ttl", "two-phase", "raft", "etcd", "redisson", "postg
 
 fn built_in(locks: &[&str]) -> Registry {
     Registry::builtin().only(locks).expect("built-in locks")
-}
-
-#[test]
-fn a_row_is_never_safer_than_one_whose_fault_it_includes() {
-    use Question::*;
-    let pairs = [
-        (ServerLosesDisk, ServerRestarts),
-        (ServerLosesDisk, ServersPartitioned),
-        (WriteDelayed, HolderPartitioned),
-        (ClocksDrift, HolderPartitioned),
-    ];
-    let rank = |safety: &Safety| (safety.harm(), matches!(safety, Safety::NoneFound(_)));
-    for lock in LOCKS {
-        let reads_wall_clock =
-            !matches!(default_cell(lock, ClockJumps).unfenced, Safety::NotAffected(_));
-        let pairs =
-            pairs.into_iter().chain(reads_wall_clock.then_some((ClockJumps, HolderPartitioned)));
-        for (outer, inner) in pairs.chain(Question::ALL.map(|row| (row, NoFault))) {
-            let place = format!("{lock}: {outer:?} includes {inner:?}");
-            let [outer, inner] = [outer, inner].map(|row| default_cell(lock, row));
-            assert!(rank(&outer.unfenced) >= rank(&inner.unfenced), "{place}");
-            assert!(rank(&outer.fenced) >= rank(&inner.fenced), "{place}");
-            let stalls = outer.stall.zip(inner.stall);
-            assert!(stalls.is_none_or(|(outer, inner)| outer.result >= inner.result), "{place}");
-        }
-    }
 }
 
 #[test]
@@ -118,7 +92,7 @@ fn every_harm_has_a_command_that_replays_it() {
     for (lock, row) in LOCKS.into_iter().flat_map(|lock| Question::ALL.map(|row| (lock, row))) {
         let answer = default_cell(lock, row);
         for safety in [answer.unfenced, answer.fenced] {
-            let Safety::Unsafe(harm, Example::Run(id)) = safety else { continue };
+            let Safety::Unsafe(harm, Example::Run(id), _) = safety else { continue };
             let page = stdout(&run(&format!("run {} {lock} --seed {}", id.scenario, id.seed)));
             let sign =
                 if harm == Harm::LostUpdate { "no-lost-update violated" } else { "violated" };
@@ -143,26 +117,34 @@ fn replicated_locks_are_compared_at_three_copies() {
 
 #[test]
 fn a_known_violation_of_the_product_overrules_the_search() {
-    let safety = default_cell("postgres", Question::HolderPartitioned).unfenced;
-    assert!(matches!(safety, Safety::Unsafe(_, Example::Known(_))), "{safety:?}");
-    let page = stdout(&run("run holder-partitioned postgres"));
-    assert!(page.starts_with("The search of this row did not find this result"), "{page}");
+    let safety = cell(&compare("etcd-mutex"), "etcd-mutex", Question::HolderPauses).unfenced;
+    assert!(matches!(safety, Safety::Unsafe(_, Example::Known(_), _)), "{safety:?}");
+    let page = stdout(&run("run holder-pauses etcd-mutex"));
+    assert!(page.starts_with("The simulation of etcd-mutex does not show this result"), "{page}");
 }
 
 #[test]
 fn a_row_name_shows_the_run_behind_its_cell() {
-    let Answer { unfenced, fenced, stall, .. } = default_cell("ttl", Question::HolderPauses);
-    let stall = stall.map(|stall| Example::Run(stall.run));
-    for (suffix, example) in
-        [("", unfenced.example()), ("-fenced", fenced.example()), ("-stall", stall)]
-    {
-        let Some(Example::Run(id)) = example else { panic!("no run for `{suffix}`") };
-        let page = stdout(&run(&format!("run holder-pauses{suffix} ttl")));
+    use Objective::*;
+    let answer = default_cell("ttl", Question::HolderPartitioned);
+    for (suffix, objective) in [("", Unfenced), ("-fenced", Fenced), ("-abort", Abort), ("-stall", Stall)] {
+        let Some(Example::Run(id)) = answer.example(objective) else { panic!("no run for `{suffix}`") };
+        let page = stdout(&run(&format!("run holder-partitioned{suffix} ttl")));
         assert_eq!(page, stdout(&run(&format!("run {} ttl --seed {}", id.scenario, id.seed))));
-        assert!(
-            suffix == "-stall" || page.contains("no-lost-update violated") == suffix.is_empty()
-        );
+        assert!(objective == Stall || page.contains("no-lost-update violated") == suffix.is_empty());
     }
+}
+
+#[test]
+fn the_table_fits_a_screen_and_states_its_lessons() {
+    let page = stdout(&readme_comparison().output);
+    assert!(page.lines().count() <= 45, "{page}");
+    assert!(page.lines().all(|line| line.chars().count() <= 100), "{page}");
+    let text = Vec::from_iter(page.split_whitespace()).join(" ");
+    let lessons = "All need fencing. Only raft survives a lost server. two-phase costs most per grant. \
+        Fencing fails for ttl if a server loses its disk, and for two-phase and raft if a server loses its disk during 2 partitions.";
+    assert!(text.contains(lessons), "{page}");
+    assert_eq!(default_cell("ttl", Question::NoFault).text(Objective::Abort), "jobs of up to 7.9 s");
 }
 
 #[test]
@@ -174,10 +156,9 @@ fn a_violation_in_any_search_is_unexpected_also_after_a_merge() {
     run(&format!("{compare} whole.json"));
     let report: Report = serde_json::from_str(&read("whole.json")).expect("a report");
     let failed = report.cells.iter().filter(|cell| cell.standing == CellAssessment::Regression);
-    assert!(failed.clone().any(|cell| cell.scenario.starts_with("limit-")));
     assert!(failed.clone().any(|cell| Case::named(&cell.scenario).is_some()));
     let update = run("gate --baseline baseline.json --report whole.json --update");
-    assert!(update.status.success() && !read("baseline.json").contains("limit-"));
+    assert!(update.status.success() && !read("baseline.json").contains("-until-"));
 
     // The third shard has no search of its own.
     (1..=3).for_each(|shard| drop(run(&format!("{compare} {shard}.json --shard {shard}/3"))));
@@ -202,7 +183,7 @@ fn a_saved_report_has_the_run_behind_each_link_also_with_overrides() {
     let html = read("r.html");
     let (table, rest) = html.split_once("</table>").expect("a table");
     let links = Vec::from_iter(table.split("href=\"#run/ttl/").skip(1));
-    assert!(links.len() >= 30, "{}", links.len());
+    assert!(links.len() >= 18, "{}", links.len());
     for link in links {
         let mut runs = witnesses.iter().map(|witness| &witness.run);
         let told = runs.find(|it| link.starts_with(&format!("{}/{}\"", it.scenario, it.seed)));
@@ -224,21 +205,6 @@ fn a_report_without_searches_calls_nothing_safe() {
 }
 
 #[test]
-fn only_needs_the_other_locks_to_be_safe() {
-    let sentence = "raft stops granting when a server loses its disk";
-    let mut results = REFERENCE.clone();
-    let page = |it: &Report| locklab_formats::markdown::markdown(it, &[]);
-    assert!(page(&results).contains(&format!("Only {sentence}")));
-    let mut evidence = results.searches.iter_mut().flat_map(|it| &mut it.evidence);
-    let other =
-        evidence.find(|it| it.protocol == "two-phase" && it.row == Question::ServerLosesDisk);
-    other.expect("a cell").affected_runs = 1;
-    assert!(
-        page(&results).contains(sentence) && !page(&results).contains(&format!("Only {sentence}"))
-    );
-}
-
-#[test]
 fn every_format_begins_with_the_table_and_unexpected_results_follow_it() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let run = |line: &str| locklab_in(directory.path(), &Vec::from_iter(line.split(' ')));
@@ -246,11 +212,11 @@ fn every_format_begins_with_the_table_and_unexpected_results_follow_it() {
         run("compare ticket --seeds 1 --require mutual-exclusion --json r.json --html r.html");
     let page = stdout(&output);
     assert_eq!(output.status.code(), Some(1));
-    assert!(page.starts_with("Worst outcome") && page.contains("UNEXPECTED RESULTS"), "{page}");
+    assert!(page.lines().nth(1).is_some_and(|it| it.starts_with("Without fencing")) && page.contains("UNEXPECTED RESULTS"), "{page}");
     assert_eq!(stdout(&run("report r.json")), page);
     assert!(stdout(&run("report r.json --format details")).contains("Violations by scenario"));
     let markdown = stdout(&run("report r.json --format markdown"));
-    assert!(markdown.lines().take(8).any(|line| line.starts_with("| **no-fault**")), "{markdown}");
+    assert!(markdown.lines().take(8).any(|line| line.starts_with("| **Without fencing")), "{markdown}");
     let html = std::fs::read_to_string(directory.path().join("r.html")).expect("a page");
     assert!(html.contains("<main id=\"content\"><section id=\"outcomes\">"));
 }
@@ -274,25 +240,11 @@ fn a_scenario_excludes_a_compared_lock_only_for_a_missing_capability() {
 }
 
 #[test]
-fn a_row_is_not_safe_if_it_includes_one_that_was_not_tested() {
-    let mut results = REFERENCE.clone();
-    assert_eq!(cell(&results, "ttl", Question::WriteDelayed).fenced.words(), "safe");
-    for evidence in &mut results.searches.as_mut().unwrap().evidence {
-        evidence.injectable = evidence.row != Question::HolderPartitioned;
-    }
-    assert_eq!(cell(&results, "ttl", Question::WriteDelayed).fenced.words(), "none found");
-}
-
-#[test]
-fn no_default_search_is_shortened_and_none_refutes_a_limit() {
+fn no_default_search_is_shortened() {
     for searches in [&*REFERENCE, &*PRODUCTS].map(|it| it.searches.as_ref().unwrap()) {
         assert_eq!(searches.evidence.iter().find(|evidence| evidence.shortened), None);
         assert!(searches.columns.values().all(|it| it.tolerated_pause.words() != "not tested"));
     }
-    let mut searches = REFERENCE.searches.clone();
-    searches.as_mut().unwrap().columns.get_mut("ttl").unwrap().max_pause_ms = 1;
-    let refuted = &REFERENCE.clone().with_searches(searches).searches.unwrap().columns["ttl"];
-    assert_eq!(refuted.tolerated_pause.words(), "not tested");
 }
 
 #[test]

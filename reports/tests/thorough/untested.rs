@@ -43,17 +43,14 @@ fn a_pause_may_fall_just_before_a_renewal() {
 
 #[test]
 fn a_long_job_outlasts_a_longer_lease_too() {
-    for scenario in ["danger-partition", "envelope-partition-100000"] {
-        let line = format!("run {scenario} zookeeper --lease 60s --seeds 5");
-        Folder::with(&[]).says(&line, 0, "mutual-exclusion broken");
-    }
+    let line = "run danger-partition zookeeper --lease 60s --seeds 5";
+    Folder::with(&[]).says(line, 0, "mutual-exclusion broken");
 }
 
 #[test]
-fn numbers_that_an_envelope_cannot_use_are_refused() {
+fn numbers_that_a_lock_cannot_use_are_refused() {
     let here = Folder::with(&[]);
-    here.says("envelope kubernetes-lease --over pause --lease 50ms", 2, "--lease 50ms");
-    here.says("envelope etcd --over loss --pause 100s", 2, "--over pause");
+    here.says("compare kubernetes-lease --lease 50ms", 2, "--lease 50ms");
     here.says("lease etcd --leases 10s --rtt 3s --seeds 1", 3, "not tested");
 }
 

@@ -48,10 +48,12 @@ impl Costs {
         let syncs: u64 = runs.values().map(|run| run.syncs).sum();
         let mut medians = Vec::from_iter(runs.values().filter_map(|it| Some(it.latencies?.p50)));
         medians.sort();
+        // With regions, the seed decides whether the leader is in the farthest client's own.
+        let rank = if subject.setup().has_regions() { medians.len().saturating_sub(1) } else { medians.len() / 2 };
         let per_grant = |total: u64| (total * 1000).checked_div(grants);
         Self {
             servers: lock.servers() as u64,
-            latency_us: medians.get(medians.len() / 2).map(|time| time.as_micros() as u64),
+            latency_us: medians.get(rank).map(|time| time.as_micros() as u64),
             messages_per_grant_permille: per_grant(messages),
             syncs_per_grant_permille: per_grant(syncs).filter(|_| host.sees_servers()),
             idle_messages_per_minute: Self::idle_messages(lock, busy),

@@ -1,9 +1,9 @@
 //! A deployment as command-line options, and in words.
 
-use crate::limits::Witness;
 use crate::wording::list;
 use locklab_contract::text::percent::Percent;
 use locklab_scenarios::deployment::{Deployment, Placement};
+use locklab_scenarios::questions::RunId;
 use locklab_scenarios::registry::RegisteredLock;
 use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::Overrides;
@@ -16,7 +16,7 @@ pub fn options(deployment: &Deployment) -> String {
 }
 
 /// Returns the options for these numbers, each after a space.
-pub fn number_options(numbers: &Overrides) -> String {
+fn number_options(numbers: &Overrides) -> String {
     let Overrides { lease, hold, round_trip, pause, clock_rate } = *numbers;
     let times = [("lease", lease), ("hold", hold), ("rtt", round_trip), ("pause", pause)];
     let times = times.into_iter().filter_map(|(name, time)| {
@@ -39,13 +39,13 @@ fn environment_options(deployment: &Deployment) -> String {
     file.into_iter().chain(regions).collect()
 }
 
-/// Returns the command that replays a trial. Its name has the numbers, but not the environment.
-pub(crate) fn replay(lock: &RegisteredLock, witness: &Witness) -> String {
+/// Returns the command that replays a run of a search. Its name has the job, but not the system.
+pub(crate) fn replay(lock: &RegisteredLock, run: &RunId) -> String {
     let deployment = lock.deployment();
-    let round_trip = deployment.network().and(deployment.numbers().round_trip);
-    ReplayCommands::default().replay(&witness.trial.name(), &lock.argument(), witness.seed)
+    let lease = deployment.numbers().lease.filter(|_| lock.has_lease());
+    ReplayCommands::default().replay(&run.scenario, &lock.argument(), run.seed)
         + &environment_options(deployment)
-        + &number_options(&Overrides { round_trip, ..Overrides::default() })
+        + &number_options(&Overrides { lease, hold: None, pause: None, ..*deployment.numbers() })
 }
 
 /// Describes a deployment in a phrase that can follow "with".

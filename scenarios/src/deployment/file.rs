@@ -65,7 +65,7 @@ pub enum Usage {
     Scenarios,
     /// It searches the rows of the comparison.
     Table,
-    /// It searches for limits.
+    /// It searches for the limits of many locks or leases, of which some may not suit the deployment.
     Limits,
     /// It measures throughput.
     Load,
@@ -90,11 +90,9 @@ impl Usage {
     }
 
     /// Returns the reason if the results do not cover what this key asks for.
-    fn why_ignored(self, key: &str) -> Option<&'static str> {
-        let is_unreliable = key.ends_with(".loss_percent") || key.ends_with(".duplicate_percent");
+    fn why_ignored(key: &str) -> Option<&'static str> {
         match key {
             "name" | "about" | "source" | "lock" | "workload" => None,
-            _ if self == Self::Limits && is_unreliable => Some("limits assume one fault at a time"),
             _ if key.starts_with("network") || is_in(ENVIRONMENT, key) || is_in(TRAFFIC, key) => {
                 None
             }
@@ -158,15 +156,15 @@ impl SystemFile {
         let mut keys = Vec::from_iter(&self.lines);
         keys.sort_by_key(|(_, line)| **line);
         let warning = |(key, line): (&String, &usize)| {
-            let why = usage.why_chosen(key).or(usage.why_ignored(key))?;
+            let why = usage.why_chosen(key).or(Usage::why_ignored(key))?;
             Some(format!("{}:{line}: `{key}` has no effect here: {why}", self.path))
         };
         keys.into_iter().filter_map(warning).collect()
     }
 
     /// Returns a gap for each key that a command neither uses nor chooses itself.
-    pub fn ignored_settings(&self, usage: Usage) -> Vec<Gap> {
-        let keys = self.lines.keys().filter(|key| usage.why_ignored(key).is_some());
+    pub fn ignored_settings(&self) -> Vec<Gap> {
+        let keys = self.lines.keys().filter(|key| Usage::why_ignored(key).is_some());
         let gap = |key: &String| Gap::IgnoredSetting {
             source: self.path.clone(),
             key: key.clone(),

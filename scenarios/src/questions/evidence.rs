@@ -4,6 +4,7 @@ use super::Question;
 use locklab_contract::contract::Guarantee;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::cmp::Reverse;
 
 /// A run that can be replayed.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, JsonSchema)]
@@ -55,15 +56,17 @@ impl Harm {
     }
 }
 
-/// How much longer a client waits for the lock than in the same run without faults.
+/// How long no waiting client is granted the lock.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum Stall {
-    /// It is served after this many additional milliseconds.
+    /// One is served after this many milliseconds.
     Millis(u64),
-    /// It is not served, although all the lock's timeouts have passed.
+    /// None is served while the fault lasts.
+    UntilHealed,
+    /// None is served, although all the lock's timeouts have passed.
     Endless,
 }
 
@@ -78,17 +81,57 @@ pub struct Worst<T> {
     pub run: RunId,
 }
 
+/// A second fault that a harm needs.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Companion {
+    /// Some links are cut.
+    Partition,
+    /// The holder pauses, for a time that is harmless by itself.
+    Pause,
+}
+
+/// How much of a fault causes a harm. A size is in parts per million for a drift, and otherwise in
+/// milliseconds. It is the length of the job if nothing fails, and zero for a permanent fault.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Limit {
+    /// The largest size without the harm, less a margin for the network's delays.
+    pub tolerated: u64,
+    /// The size in the run that shows the harm.
+    pub breaks_at: u64,
+    /// The other faults that the harm needs.
+    pub companions: Vec<Companion>,
+    /// True if the harm disappears when the job or the faults move by 100 ms.
+    pub is_race: bool,
+    /// The faults of that run, in a clause.
+    pub faults: String,
+}
+
+/// How much of a fault a working holder survives without losing its job.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Survival {
+    /// The largest [size](Limit) that it survives; `null` if it survived all.
+    pub up_to: Option<u64>,
+    /// A run just beyond that size, or else one in which the job finishes.
+    pub run: RunId,
+}
+
 /// The evidence on safety with one kind of storage.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SafetyEvidence {
-    /// The worst violation; `null` if none was found.
+    /// The violation with the fewest and smallest faults; `null` if none was found.
     pub harm: Option<Worst<Harm>>,
+    /// How much of the fault it needs; `null` in the reports of earlier releases.
+    #[serde(default)]
+    pub limit: Option<Limit>,
     /// The number of runs in which the fault hit its target, clients competed and jobs finished.
     pub exercised_runs: u64,
     /// One of those runs.
     pub example: Option<RunId>,
-    /// True if the faults of some run are outside the lock's promises.
+    /// True unless the lock promises `no-lost-update` under every fault of the row.
     pub exceeds_promises: bool,
 }
 
@@ -116,8 +159,20 @@ pub struct Evidence {
     pub unfenced: SafetyEvidence,
     /// The results if it checks them on reads and writes; `null` if the lock has no tokens.
     pub fenced: Option<SafetyEvidence>,
-    /// The longest stall; `null` if no run measured one.
+    /// The largest [size](Limit) that was tried; `null` in the reports of earlier releases.
+    #[serde(default)]
+    pub reach: Option<u64>,
+    /// What a working holder survives; `null` if the fault is not one of its surroundings.
+    #[serde(default)]
+    pub survival: Option<Survival>,
+    /// The longest wait; `null` if no run measured one.
     pub stall: Option<Worst<Stall>>,
+    /// The median wait if the fault begins during a job.
+    #[serde(default)]
+    pub typical_stall: Option<Stall>,
+    /// True if other clients are served during the longest wait.
+    #[serde(default)]
+    pub starves: bool,
     /// For each promised or required guarantee that was violated, the first such run.
     pub broken_promises: Vec<BrokenPromise>,
 }
@@ -133,18 +188,20 @@ pub struct BrokenPromise {
     pub run: RunId,
 }
 
-impl<T: Ord> Worst<T> {
-    /// Replaces `known` if `other` is worse.
-    pub fn keep(known: &mut Option<Self>, other: Option<Self>) {
-        if other.as_ref().map(|it| &it.result) > known.as_ref().map(|it| &it.result) {
-            *known = other;
+impl SafetyEvidence {
+    /// Keeps a harm if it needs fewer or smaller faults than the known one.
+    pub(super) fn keep(&mut self, harm: Option<Worst<Harm>>, limit: Option<Limit>) {
+        let rank = |harm: &Option<Worst<Harm>>, limit: &Option<Limit>| {
+            let cost = limit.as_ref().map(|it| (it.companions.len(), it.tolerated));
+            harm.as_ref().map(|harm| (Reverse(cost), harm.result))
+        };
+        if rank(&harm, &limit) > rank(&self.harm, &self.limit) {
+            (self.harm, self.limit) = (harm, limit);
         }
     }
-}
 
-impl SafetyEvidence {
     fn add(&mut self, later: Self) {
-        Worst::keep(&mut self.harm, later.harm);
+        self.keep(later.harm, later.limit);
         self.exercised_runs = self.exercised_runs.saturating_add(later.exercised_runs);
         self.example = self.example.take().or(later.example);
         self.exceeds_promises |= later.exceeds_promises;
@@ -169,9 +226,21 @@ impl Evidence {
         if let (Some(fenced), Some(later)) = (&mut self.fenced, later.fenced) {
             fenced.add(later);
         }
-        Worst::keep(&mut self.stall, later.stall);
+        self.reach = self.reach.max(later.reach);
+        self.keep_survival(later.survival);
+        if later.stall.as_ref().map(|it| it.result) > self.stall.as_ref().map(|it| it.result) {
+            (self.stall, self.starves) = (later.stall, later.starves);
+        }
+        self.typical_stall = self.typical_stall.or(later.typical_stall);
         later.broken_promises.into_iter().for_each(|broken| self.add_broken_promise(broken));
         self
+    }
+
+    pub(super) fn keep_survival(&mut self, other: Option<Survival>) {
+        let rank = |it: &Option<Survival>| it.as_ref().map(|it| it.up_to.map(Reverse));
+        if rank(&other) > rank(&self.survival) {
+            self.survival = other;
+        }
     }
 
     pub(super) fn add_broken_promise(&mut self, broken: BrokenPromise) {
@@ -185,6 +254,7 @@ impl Evidence {
         let fenced = self.fenced.as_ref().and_then(SafetyEvidence::run);
         let stall = self.stall.as_ref().map(|stall| &stall.run);
         let unaffected = self.unaffected.as_ref().filter(|_| self.affected_runs == 0);
-        [self.unfenced.run(), fenced, stall, unaffected].into_iter().flatten()
+        let abort = self.survival.as_ref().map(|survival| &survival.run);
+        [self.unfenced.run(), fenced, abort, stall, unaffected].into_iter().flatten()
     }
 }

@@ -1,20 +1,16 @@
-//! Draws cases from a space, and varies them without leaving it.
+//! Draws random cases from a space. All times scale with the lease.
 
 use super::Question;
 use super::case::{Case, Load, SHORT_JOB_MS};
-use super::setup::SCALE_MS;
+use super::service::RESTART_MS;
 use super::space::Space;
 use super::step::{Action, Group, Moment, Shape, Step};
 use locklab_contract::contract::Trigger;
 use locklab_sim::rng::SimRng;
 
-/// Faults are aimed at jobs after this time, when the first election is over.
-const WARM_UP_MS: u64 = 2_000;
 const MAX_RIVALS: u64 = 3;
 const MAX_JOBS: u64 = 3;
-
-/// How long a run continues after each rival has made another request.
-const WATCH_MS: u64 = 2_000;
+const MAX_FIRST_JOB: u64 = 20;
 
 /// The events of the holder's job. One is repeated to make it more likely.
 const HOLDER_EVENTS: [Trigger; 4] =
@@ -41,6 +37,8 @@ impl Space<'_> {
             servers: None,
             has_slow_writes: rng.percent(15),
             is_on_connections: self.subject.has_both_links && rng.percent(30),
+            has_own_timeouts: self.subject.setup.has_own_timeouts,
+            until_ms: None,
             is_fenced: false,
         };
         for (slot, shapes) in self.slots.iter().enumerate() {
@@ -51,36 +49,50 @@ impl Space<'_> {
         self.confine(case)
     }
 
-    /// Returns a case of this space that differs from this one in a few respects.
-    pub(super) fn vary(&self, rng: &mut SimRng, case: &Case) -> Case {
+    /// Returns an aimed case with one of its times moved, or with other delays.
+    pub(super) fn nudged(&self, case: &Case, rng: &mut SimRng) -> Case {
         let mut case = case.clone();
-        case.has_slow_writes ^= rng.percent(8);
-        case.is_on_connections ^= self.subject.has_both_links && rng.percent(8);
-        case.load.continues ^= rng.percent(8);
-        for _ in 0..rng.between(1, 3) {
-            match self.slots.is_empty() || rng.percent(45) {
-                true => self.vary_load(rng, &mut case.load),
-                false => self.vary_steps(rng, &mut case),
-            }
+        case.has_slow_writes &= rng.percent(70);
+        case.is_on_connections ^= self.subject.has_both_links && rng.percent(20);
+        let movable = case.steps.iter_mut().filter(|it| !it.shape.action.is_rate());
+        let mut times = Vec::from_iter(movable.map(|step| &mut step.moment.after_ms));
+        times.push(&mut case.load.job_ms);
+        let index = rng.below(times.len() as u64) as usize;
+        nudge(rng, times[index]);
+        case.load.job_ms = case.load.job_ms.clamp(1, self.max_job_ms());
+        case
+    }
+
+    /// The longest job. A longer one would only repeat its renewals.
+    fn max_job_ms(&self) -> u64 {
+        self.subject.max_job_ms.min(self.subject.horizon_ms * 5 / 4)
+    }
+
+    fn max_size(&self, action: Action) -> u64 {
+        match action {
+            Action::Wipe => RESTART_MS,
+            Action::Exit | Action::Vanish => 0,
+            _ if action.is_on_clock() => self.subject.reach(self.question),
+            _ => self.subject.horizon_ms,
         }
-        self.confine(case)
     }
 
     fn draw_load(&self, rng: &mut SimRng, is_short: bool) -> Load {
-        let longest = if is_short { SHORT_JOB_MS } else { self.subject.max_job_ms };
-        let job = *pick(rng, &[longest, longest, longest.min(self.subject.lease_ms)]);
-        let rival_job = *pick(rng, &[SHORT_JOB_MS, SHORT_JOB_MS, longest.min(SCALE_MS * 3 / 10)]);
+        let (lease, start) = (self.subject.lease_ms, self.subject.start_ms);
+        let longest = if is_short { SHORT_JOB_MS } else { self.max_job_ms() };
+        let job = *pick(rng, &[longest, longest, longest.min(lease)]);
+        let rival_job = *pick(rng, &[SHORT_JOB_MS, SHORT_JOB_MS, longest.min(lease * 3 / 10)]);
         let idle_ms = match rng.below(8) {
-            0 if is_short => rng.between(0, SCALE_MS / 10),
-            1 => rng.between(WARM_UP_MS, self.subject.max_idle_ms()),
-            _ => WARM_UP_MS + rng.between(0, SCALE_MS * 4 / 10),
+            0 if is_short => rng.between(0, lease / 10),
+            1 => start + rng.between(0, lease),
+            _ => start + rng.between(0, lease * 4 / 10),
         };
         // The rivals are busy, collide with the holder, or let it go first.
         let rival_idle = [
-            rng.between(0, SCALE_MS / 10),
-            rng.between(0, SCALE_MS * 3 / 10),
+            rng.between(0, lease / 10),
+            rng.between(0, lease * 3 / 10),
             idle_ms,
-            idle_ms + rng.between(0, SCALE_MS / 5),
+            idle_ms + rng.between(0, lease / 5),
         ];
         Load {
             jobs: if rng.percent(75) { 1 } else { rng.between(2, MAX_JOBS) },
@@ -89,57 +101,21 @@ impl Space<'_> {
             job_ms: if rng.percent(10) { job } else { rng.between(0, job) },
             rivals: rng.between(1, MAX_RIVALS),
             rival_idle_ms: *pick(rng, &rival_idle),
-            jitter_ms: *pick(rng, &[0, self.subject.exchange_ms, SCALE_MS / 20]),
+            jitter_ms: *pick(rng, &[0, self.subject.exchange_ms, lease / 20]),
             rival_job_ms: rng.between(0, rival_job),
-        }
-    }
-
-    fn vary_load(&self, rng: &mut SimRng, load: &mut Load) {
-        let other = self.draw_load(rng, load.is_short());
-        let (value, drawn) = match rng.below(9) {
-            0 => (&mut load.jobs, other.jobs),
-            1 => (&mut load.idle_ms, other.idle_ms),
-            2 | 3 => (&mut load.job_ms, other.job_ms),
-            4 => (&mut load.rivals, other.rivals),
-            5 | 6 => (&mut load.rival_idle_ms, other.rival_idle_ms),
-            7 => (&mut load.jitter_ms, other.jitter_ms),
-            _ => (&mut load.rival_job_ms, other.rival_job_ms),
-        };
-        match *value > SHORT_JOB_MS && rng.percent(50) {
-            true => nudge(rng, value),
-            false => *value = drawn,
-        }
-    }
-
-    fn vary_steps(&self, rng: &mut SimRng, case: &mut Case) {
-        let slots = self.slots_of(&case.steps).expect("a varied case belongs to the space");
-        let slot = rng.below(self.slots.len() as u64) as usize;
-        if self.slots[slot].is_empty() {
-            return;
-        }
-        let other = self.draw_step(rng, slot, case);
-        let index = match slots.binary_search(&slot) {
-            Ok(index) => index,
-            Err(index) => return case.steps.insert(index, other),
-        };
-        let step = &mut case.steps[index];
-        match rng.below(9) {
-            0 | 1 => step.shape = other.shape,
-            2 | 3 => step.moment = other.moment,
-            4 => step.size = other.size,
-            5 => nudge(rng, &mut step.size),
-            6 if index > 0 => drop(case.steps.remove(index)),
-            _ => nudge(rng, &mut step.moment.after_ms),
+            late_ms: None,
         }
     }
 
     fn draw_step(&self, rng: &mut SimRng, slot: usize, case: &Case) -> Step {
-        let setup = self.subject.setup;
         let shape = pick(rng, &self.slots[slot]).clone();
-        let largest = setup.max_size(shape.action);
+        let largest = self.max_size(shape.action);
         let size = match rng.below(7) {
             0 | 1 if matches!(shape.action, Action::Ahead | Action::Back) => {
-                rng.between(0, self.subject.lease_ms.max(SCALE_MS) * 2)
+                rng.between(0, self.subject.lease_ms * 2)
+            }
+            0..5 if matches!(shape.action, Action::Reboot | Action::Restart) => {
+                rng.between(0, RESTART_MS)
             }
             1 => rng.between(0, largest / 5),
             2 => rng.between(0, largest),
@@ -190,8 +166,7 @@ impl Space<'_> {
         };
         let work = if event == Trigger::Granted { load.job_ms } else { 0 };
         // With several faults, one can hit the recovery from another.
-        let outage = self.subject.setup.max_size(Action::Cut);
-        let recovery = if self.slots.len() > 1 { outage } else { 0 };
+        let recovery = if self.slots.len() > 1 { self.subject.horizon_ms } else { 0 };
         let exchange = self.subject.exchange_ms;
         let latest = *pick(rng, &[0, 0, 2, exchange / 4, exchange, work, work, recovery]);
         let nth = rng.between(1, occurrences) as u32;
@@ -199,40 +174,36 @@ impl Space<'_> {
     }
 
     /// Clamps a case to the bounds of the space. Its shapes must already belong to the space.
-    pub(super) fn confine(&self, mut case: Case) -> Case {
-        let setup = self.subject.setup;
+    fn confine(&self, mut case: Case) -> Case {
+        let subject = self.subject;
         let load = &mut case.load;
-        load.job_ms = load.job_ms.min(self.subject.max_job_ms).max(1);
+        let min_idle = subject.lease_ms / 40 + 1;
+        load.job_ms = load.job_ms.min(subject.max_job_ms).max(1);
         load.continues &= load.is_short();
-        load.rivals = load.rivals.max(self.subject.min_rivals());
-        let min_idle = if load.is_short() { SCALE_MS / 40 } else { WARM_UP_MS };
-        let max_idle = self.subject.max_idle_ms();
-        load.idle_ms = load.idle_ms.clamp(min_idle, max_idle);
-        load.jobs = load
-            .jobs
-            .min(max_idle * 5 / 2 / (load.idle_ms + load.job_ms))
-            .max(first_aimed_job(load));
-        load.rival_idle_ms = load.rival_idle_ms.clamp(SCALE_MS / 40, max_idle);
-        load.rival_job_ms = load.rival_job_ms.min(self.subject.max_job_ms).max(1);
-        case.watch_ms = case.watch_ms.max(load.rival_idle_ms + load.jitter_ms + WATCH_MS);
-        case.servers = self.subject.servers;
-        case.has_slow_writes &= self.subject.can_slow_writes;
-        case.is_on_connections &= self.subject.has_both_links;
-        case.is_fenced &= self.subject.lock.semantics().fenced;
+        load.rivals = load.rivals.max(subject.min_rivals());
+        load.idle_ms = load.idle_ms.max(min_idle);
+        let affordable = subject.lease_ms * 5 / 2 / (load.idle_ms + load.job_ms);
+        load.jobs = load.jobs.min(affordable).max(self.first_aimed_job(load));
+        load.rival_idle_ms = load.rival_idle_ms.max(min_idle);
+        load.rival_job_ms = load.rival_job_ms.min(subject.max_job_ms).max(1);
+        let watch_ms = if load.is_short() { subject.horizon_ms } else { subject.lease_ms / 5 };
+        case.watch_ms = load.rival_idle_ms + load.jitter_ms + watch_ms;
+        case.servers = subject.servers;
+        case.has_slow_writes &= subject.can_slow_writes;
         keep_one_fault_per_clock(&mut case.steps);
-
-        let outage = setup.max_size(Action::Cut);
-        let partitions = case.steps.iter().filter(|step| step.shape.action.is_partition());
-        let partitioned: u64 = partitions.map(|step| step.size.min(outage)).sum();
+        // The row's size is that of its first fault, so no other clock may be further off.
+        let first_size = case.steps.first().map_or(0, |step| step.size);
         for step in &mut case.steps {
-            step.size = step.size.max(1).min(setup.max_size(step.shape.action));
-            if step.shape.action.is_partition() && partitioned > outage {
-                let share = u128::from(step.size) * u128::from(outage) / u128::from(partitioned);
-                step.size = share as u64;
-            }
+            let most = if step.shape.action.is_on_clock() { first_size } else { u64::MAX };
+            step.size = step.size.min(most).max(1).min(self.max_size(step.shape.action));
             step.moment = self.confine_moment(step, &case.load);
         }
         case
+    }
+
+    /// The number of the holder's first job after the servers have started.
+    fn first_aimed_job(&self, load: &Load) -> u64 {
+        self.subject.start_ms.div_ceil(load.idle_ms).min(MAX_FIRST_JOB)
     }
 
     fn confine_moment(&self, step: &Step, load: &Load) -> Moment {
@@ -249,17 +220,12 @@ impl Space<'_> {
             moment = Moment::on(Trigger::Granted);
         }
         if let Some((_, nth)) = moment.event.as_mut().filter(|it| !it.0.is_reported_by_servers()) {
-            *nth = (*nth).clamp(first_aimed_job(load) as u32, load.jobs as u32);
+            *nth = (*nth).clamp(self.first_aimed_job(load) as u32, load.jobs as u32);
         }
-        let recovery = self.subject.setup.max_size(Action::Cut) * 2;
+        let recovery = self.subject.horizon_ms * 2;
         moment.after_ms = moment.after_ms.min(load.job_ms + recovery);
         moment
     }
-}
-
-/// The number of the holder's first job after the warm-up.
-fn first_aimed_job(load: &Load) -> u64 {
-    WARM_UP_MS.div_ceil(load.idle_ms)
 }
 
 /// Two faults on one clock would add up to more than the row's bound.

@@ -1,7 +1,8 @@
 //! The name of a case, which replay commands and reports contain.
 //!
 //! ```text
-//! compare-ROW-LOAD-WATCH-SERVERS[-continues][-slowwrites][-connections][-STEP]...[-fenced]
+//! compare-ROW-LOAD-WATCH-SERVERS[-continues][-slowwrites][-connections][-defaults]
+//!     [-late-TIME][-until-TIME][-STEP]...[-fenced]
 //! STEP = ACTION-NODES[-to-PEERS]-SIZE[-EVENT-NTH]-AFTER
 //! ```
 //!
@@ -24,8 +25,11 @@ const COUNT: RangeInclusive<u64> = 1..=100;
 const CONTINUES: &str = "continues";
 const SLOW_WRITES: &str = "slowwrites";
 const CONNECTIONS: &str = "connections";
+const OWN_TIMEOUTS: &str = "defaults";
+const LATE: &str = "late";
+const UNTIL: &str = "until";
 
-const ACTIONS: [(Action, &str); 14] = [
+const ACTIONS: [(Action, &str); 15] = [
     (Action::Pause, "pause"),
     (Action::Restart, "restart"),
     (Action::Reboot, "reboot"),
@@ -40,6 +44,7 @@ const ACTIONS: [(Action, &str); 14] = [
     (Action::Back, "back"),
     (Action::Fast, "fast"),
     (Action::Slow, "slow"),
+    (Action::Drift, "drift"),
 ];
 
 const ROLES: [(Group, &str); 9] = [
@@ -65,6 +70,9 @@ impl Case {
         words.extend(self.load.continues.then(|| CONTINUES.to_owned()));
         words.extend(self.has_slow_writes.then(|| SLOW_WRITES.to_owned()));
         words.extend(self.is_on_connections.then(|| CONNECTIONS.to_owned()));
+        words.extend(self.has_own_timeouts.then(|| OWN_TIMEOUTS.to_owned()));
+        words.extend(self.load.late_ms.map(|time| format!("{LATE}-{time}")));
+        words.extend(self.until_ms.map(|time| format!("{UNTIL}-{time}")));
         for Step { shape, moment, size } in &self.steps {
             words.push(word_of(&ACTIONS, shape.action));
             words.extend(shape.nodes.iter().map(group_word));
@@ -92,12 +100,16 @@ impl Case {
             rival_idle_ms: words.number(TIME)?,
             jitter_ms: words.number(TIME)?,
             rival_job_ms: words.number(TIME)?,
+            late_ms: None,
         };
         let watch_ms = words.number(TIME)?;
         let servers = Some(words.number(0..=*COUNT.end())? as usize).filter(|count| *count > 0);
         load.continues = words.skip(CONTINUES);
         let has_slow_writes = words.skip(SLOW_WRITES);
         let is_on_connections = words.skip(CONNECTIONS);
+        let has_own_timeouts = words.skip(OWN_TIMEOUTS);
+        load.late_ms = words.time_after(LATE);
+        let until_ms = words.time_after(UNTIL);
         let is_fenced = unfenced.is_some();
         let steps = iter::from_fn(|| words.step()).collect();
         let case = Self {
@@ -108,6 +120,8 @@ impl Case {
             servers,
             has_slow_writes,
             is_on_connections,
+            has_own_timeouts,
+            until_ms,
             is_fenced,
         };
         (case.name() == name).then_some(case)
@@ -153,6 +167,10 @@ impl Words<'_> {
         self.read(|word| word.parse().ok().filter(|number| range.contains(number)))
     }
 
+    fn time_after(&mut self, word: &str) -> Option<u64> {
+        self.skip(word).then(|| self.number(TIME))?
+    }
+
     fn groups(&mut self) -> Vec<Group> {
         let server = |word: &str| {
             let number = word.strip_prefix('s')?.parse().ok().filter(|it| COUNT.contains(it))?;
@@ -166,8 +184,7 @@ impl Words<'_> {
         let nodes = self.groups();
         self.skip("to");
         let peers = self.groups();
-        let is_rate = matches!(action, Action::Fast | Action::Slow);
-        let size = self.number(if is_rate { 0..=Percent::ALL.ppm() } else { TIME })?;
+        let size = self.number(if action.is_rate() { 0..=Percent::ALL.ppm() } else { TIME })?;
         let event = self.read(|word| Trigger::ALL.into_iter().find(|it| event_word(*it) == word));
         let event = event.and_then(|event| Some((event, self.number(COUNT)? as u32)));
         let moment = Moment { event, after_ms: self.number(TIME)? };

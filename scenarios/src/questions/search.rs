@@ -1,107 +1,85 @@
-//! The search for the worst results of one lock in one row.
+//! The search of one lock in one row.
 //!
-//! It runs the [starting points](super::starting_points), and then takes turns between three
-//! objectives. Each keeps the cases that came closest, and most new cases are variations of those.
-//! An objective is dropped once nothing worse is possible. Every run counts for all objectives.
-//!
-//! A search is sequential, and depends only on its lock, row, seed and budget.
+//! It is sequential, and depends only on its lock, its row and its [`Task`]. Each result depends on
+//! no other goal, so every command that asks for it gets the same amount.
 
+use super::Question;
+use super::aims::Aim;
 use super::case::Case;
-use super::evidence::{BrokenPromise, Evidence, Harm, SafetyEvidence, Stall, Worst};
-use super::generate::pick;
-use super::pool::{Candidate, Pool};
-use super::setup::SCALE_MS;
+use super::evidence::{BrokenPromise, Evidence, SafetyEvidence};
 use super::space::Space;
 use super::subject::Subject;
-use super::trial::Trial;
-use super::{Objective, Question, STALL_MS, starting_points};
-use locklab_sim::rng::SimRng;
+use super::trial::{Trial, Until};
 
-/// The seeds of runs are below this, to keep replay commands short.
-const SEEDS: u64 = 100_000;
+/// The events that each stage of a search may simulate per unit of effort. A stage then tries no
+/// further aim. With a lease of 10 s, no stage of a reference lock needs as many.
+const EVENTS_PER_EFFORT: u64 = 50_000;
 
-/// The number of runs of a search that are continued until all the lock's timeouts have passed.
-const LONG_RUNS: u32 = 6;
+/// The same for a stage of the random pass.
+const RANDOM_EVENTS_PER_EFFORT: u64 = 5_000;
 
-/// The number of runs after which the search stops if the fault has never taken effect.
-const UNAFFECTED_RUNS: u64 = 80;
+/// The number of aims of a stage if a run takes seconds, per five units of effort.
+const SLOW_AIMS: u64 = 2;
 
-/// The average number of events that a run may simulate. With the default lease, a run of Raft
-/// has less than half as many.
-const EVENTS_PER_RUN: u64 = 12_000;
+/// The largest drift, in parts per million.
+const MAX_DRIFT: u64 = 500_000;
 
-struct Search<'a> {
-    space: Space<'a>,
-    rng: SimRng,
-    evidence: Evidence,
-    /// The candidates of each objective.
-    pools: [Pool; 3],
-    long_runs: u32,
-    /// The number of events that it has simulated.
+/// The largest jump of a clock, unless the lock's timeouts are longer.
+const MAX_JUMP_MS: u64 = 3_600_000;
+
+/// The results that a search measures.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Goals {
+    /// All of them.
+    All,
+    /// The limits with and without fencing.
+    Safety,
+    /// The waits.
+    Waits,
+    /// None. It only looks for violations of the lock's promises.
+    Promises,
+}
+
+/// What to search for, and how hard.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Task {
+    /// The seed of the aimed runs and of the random pass.
+    pub seed: u64,
+    /// The number of seeds that the search stands for. The random pass grows in proportion.
+    pub effort: u64,
+    /// The results to measure.
+    pub goals: Goals,
+}
+
+impl Task {
+    /// The effort of one search by default.
+    pub const EFFORT: u64 = 20;
+
+    /// The effort by default if a run takes seconds.
+    pub const SLOW_EFFORT: u64 = 5;
+}
+
+pub(super) struct Search<'a> {
+    pub(super) space: Space<'a>,
+    pub(super) task: Task,
+    pub(super) evidence: Evidence,
+    /// Aimed cases that came close to a harm, for the random pass to vary.
+    pub(super) leads: Vec<Case>,
+    go_on: &'a dyn Fn() -> bool,
+    /// Whether the example without fencing, and that with it, shows that no update is lost.
+    has_good_example: [bool; 2],
+    /// The number of events that the current stage has simulated.
     events: u64,
-    max_events: u64,
 }
 
 impl Subject<'_> {
-    /// Returns the number of runs that a row gets for each seed of a comparison.
-    pub fn runs_per_seed(&self, question: Question) -> u64 {
-        match question {
-            _ if self.lock.host().is_slow() => 2,
-            Question::NoFault => 6,
-            Question::ServerLosesDisk | Question::ServersPartitioned => 25,
-            Question::HolderPauses | Question::WriteDelayed => 10,
-            Question::ClockJumps | Question::ClocksDrift => 10,
-            _ => 15,
-        }
-    }
-
     /// Returns the evidence of a row before any run.
     pub fn untested(&self, question: Question) -> Evidence {
-        Search::new(Space::new(question, self), 0).evidence
-    }
-
-    /// Searches a row with about this many runs. `go_on` is called before each case, and stops the
-    /// search by returning false.
-    pub fn search(
-        &self,
-        question: Question,
-        seed: u64,
-        runs: u64,
-        go_on: &dyn Fn() -> bool,
-    ) -> Evidence {
-        let mut search = Search::new(Space::new(question, self), seed);
-        if search.space.is_empty() {
-            return search.evidence;
-        }
-        if self.lock.host().sees_servers() {
-            search.max_events = runs.saturating_mul(EVENTS_PER_RUN);
-        }
-        let points = starting_points::of(&search.space);
-        let mut untried = points.iter().cloned();
-        while search.evidence.runs < runs && !search.is_futile() && go_on() {
-            let Some((case, seed)) = untried.next().or_else(|| search.next_case(&points)) else {
-                break;
-            };
-            if search.events >= search.max_events {
-                search.evidence.shortened = true;
-                break;
-            }
-            search.evaluate(case, seed);
-        }
-        if !self.lock.host().is_slow() && !search.evidence.shortened && go_on() {
-            search.shrink();
-        }
-        search.evidence
-    }
-}
-
-impl<'a> Search<'a> {
-    fn new(space: Space<'a>, seed: u64) -> Self {
-        let lock = &space.subject.lock;
-        let evidence = Evidence {
+        let lock = &self.lock;
+        Evidence {
             protocol: lock.name().to_owned(),
-            row: space.question,
-            injectable: space.is_complete(),
+            row: question,
+            injectable: Space::new(question, self).is_complete(),
             runs: 0,
             shortened: false,
             inconclusive_runs: 0,
@@ -109,280 +87,140 @@ impl<'a> Search<'a> {
             unaffected: None,
             unfenced: SafetyEvidence::default(),
             fenced: lock.semantics().fenced.then(SafetyEvidence::default),
+            reach: Some(self.reach(question)),
+            survival: None,
             stall: None,
+            typical_stall: None,
+            starves: false,
             broken_promises: Vec::new(),
-        };
-        let rng = SimRng::new(seed, &space.question.name());
-        Self {
-            space,
-            rng,
-            evidence,
-            pools: Default::default(),
-            long_runs: 0,
-            events: 0,
-            max_events: u64::MAX,
         }
     }
 
-    fn is_futile(&self) -> bool {
-        self.evidence.affected_runs == 0 && self.evidence.runs >= UNAFFECTED_RUNS
-    }
-
-    fn safety(&mut self, with_fencing: bool) -> Option<&mut SafetyEvidence> {
-        if with_fencing { self.evidence.fenced.as_mut() } else { Some(&mut self.evidence.unfenced) }
-    }
-
-    fn worst_stall(&self) -> Option<Stall> {
-        self.evidence.stall.as_ref().map(|stall| stall.result)
-    }
-
-    /// Returns true if a worse result is still possible.
-    fn is_open(&self, objective: Objective) -> bool {
-        let can_worsen =
-            |it: &SafetyEvidence| it.harm.as_ref().is_none_or(|it| it.result < Harm::LostUpdate);
-        match objective {
-            Objective::Unfenced => can_worsen(&self.evidence.unfenced),
-            Objective::Fenced => self.evidence.fenced.as_ref().is_some_and(can_worsen),
-            Objective::Stall => self.worst_stall() != Some(Stall::Endless),
+    /// Returns the largest size that is tried in a row.
+    pub(super) fn reach(&self, question: Question) -> u64 {
+        match question {
+            _ if !question.has_size() => 0,
+            Question::NoFault => self.stated_or_any_job_ms().min(self.horizon_ms),
+            Question::ClockJumps => MAX_JUMP_MS.max(self.horizon_ms),
+            Question::ClocksDrift => MAX_DRIFT.max(self.setup.drift_ppm().unwrap_or(0)),
+            // After a long outage, a client can sleep through the restart.
+            Question::ServerRestarts => self.horizon_ms * 3,
+            _ => self.horizon_ms,
         }
     }
 
-    /// Returns the next case and its seed; `None` if all objectives are reached.
-    fn next_case(&mut self, points: &[(Case, u64)]) -> Option<(Case, u64)> {
-        let mut open = vec![Objective::Unfenced, Objective::Fenced, Objective::Stall];
-        open.retain(|objective| self.is_open(*objective));
-        let rng = &mut self.rng;
-        let objective = *(!open.is_empty()).then(|| pick(rng, &open))?;
-        let pool = &self.pools[objective as usize];
-        let new_seed = rng.between(1, SEEDS);
-        let (mut case, seed) = if let Some(parent) = pool.pick(rng).filter(|_| rng.percent(50)) {
-            let seed = if rng.percent(65) { parent.seed } else { new_seed };
-            (self.space.vary(rng, &parent.case), seed)
-        } else if !points.is_empty() && rng.percent(30) {
-            let (point, _) = pick(rng, points);
-            (if rng.percent(30) { point.clone() } else { self.space.vary(rng, point) }, new_seed)
-        } else {
-            // A long job measures no stall, but can show that the lock is never granted again.
-            let is_short = rng.percent(if objective == Objective::Stall { 85 } else { 15 });
-            (self.space.draw(rng, is_short), new_seed)
-        };
-        case.is_fenced = match objective {
-            Objective::Stall => {
-                open.contains(&Objective::Fenced)
-                    && (!open.contains(&Objective::Unfenced) || rng.percent(50))
-            }
-            _ => objective == Objective::Fenced,
-        };
-        Some((case, seed))
+    /// Searches a row. `go_on` is called before each aim, and stops the search by returning false.
+    pub fn search(&self, question: Question, task: Task, go_on: &dyn Fn() -> bool) -> Evidence {
+        let mut search = Search { task, go_on, ..Search::unstarted(self, question) };
+        if search.space.is_empty() {
+            return search.evidence;
+        }
+        if task.goals != Goals::Waits {
+            search.find_harms();
+        }
+        if task.goals == Goals::All {
+            search.measure_survival();
+        }
+        if task.goals != Goals::Safety {
+            search.measure_waits();
+        }
+        search.evidence
+    }
+}
+
+impl<'a> Search<'a> {
+    /// Returns a search that only plans its aims.
+    pub(super) fn unstarted(subject: &'a Subject<'a>, question: Question) -> Self {
+        let task = Task { seed: 1, effort: Task::EFFORT, goals: Goals::Promises };
+        let (space, evidence) = (Space::new(question, subject), subject.untested(question));
+        Self { space, task, evidence, leads: Vec::new(), go_on: &|| true, has_good_example: [false; 2], events: 0 }
     }
 
-    /// Runs a case, and records everything that it shows.
-    fn evaluate(&mut self, case: Case, seed: u64) {
-        let trial = self.run(case, seed);
-        if !trial.is_affected() {
-            if self.evidence.unaffected.is_none() && trial.could_show_harm() {
-                self.evidence.unaffected = Some(trial.id());
-            }
-            return;
-        }
-        self.evidence.affected_runs += 1;
-        // If the run shows a new worst result for the other fencing mode, repeat it in that mode,
-        // where the result may be even worse.
-        let is_fenced = !trial.case.is_fenced;
-        let known = self.safety(is_fenced).map(|it| it.harm.as_ref().map(|it| it.result));
-        if known.is_some_and(|known| trial.harm(is_fenced) > known) {
-            let twin = self.run(Case { is_fenced, ..trial.case.clone() }, seed);
-            self.record_harms(&twin);
-        }
-        self.record_harms(&trial);
-        self.exploit_overlap(&trial);
-        self.exploit_handover(&trial);
-        if !trial.is_inconclusive() {
-            self.count(&trial);
-            self.record_stall(trial);
-        }
-    }
-
-    /// Two holders lose an update only if the job has the right length, which is rarely drawn.
-    fn exploit_overlap(&mut self, trial: &Trial) {
-        for (objective, is_fenced) in [(Objective::Unfenced, false), (Objective::Fenced, true)] {
-            if self.is_open(objective)
-                && trial.harm(is_fenced).is_some()
-                && let Some(case) = trial.with_write_in_overlap()
-            {
-                let aimed = self.run(self.space.confine(Case { is_fenced, ..case }), trial.seed);
-                self.record_harms(&aimed);
-            }
-        }
-    }
-
-    /// A holder that frees the lock when it gives up can still have a write in flight.
-    fn exploit_handover(&mut self, trial: &Trial) {
-        if !self.is_open(Objective::Unfenced) {
-            return;
-        }
-        let margin_ms = self.rng.between(1, 3);
-        let Some(aimed) = trial.with_write_in_handover(margin_ms) else { return };
-        if trial.case.has_slow_writes {
-            let aimed =
-                self.run(self.space.confine(Case { is_fenced: false, ..aimed }), trial.seed);
-            self.record_harms(&aimed);
-        } else if self.space.subject.can_slow_writes {
-            let slow = self.run(Case { has_slow_writes: true, ..trial.case.clone() }, trial.seed);
-            self.record_harms(&slow);
-            self.exploit_handover(&slow);
-        }
-    }
-
-    /// Makes a run, and checks it against the promises.
-    fn run(&mut self, case: Case, seed: u64) -> Trial {
-        let trial = Trial::run(self.space.subject, case, seed);
-        self.evidence.runs += 1;
+    /// Makes a run, counts it, and checks it against the promises.
+    pub(super) fn run(&mut self, case: Case, seed: u64, until: Until) -> Trial {
+        let trial = Trial::run(self.space.subject, case, seed, until);
         self.events += trial.steps();
-        self.evidence.inconclusive_runs += u64::from(trial.is_inconclusive());
+        let evidence = &mut self.evidence;
+        evidence.runs += 1;
+        evidence.inconclusive_runs += u64::from(trial.is_inconclusive());
+        evidence.affected_runs += u64::from(trial.is_affected());
         for guarantee in trial.broken_promises(self.space.subject) {
-            self.evidence.add_broken_promise(BrokenPromise { guarantee, run: trial.id() });
+            evidence.add_broken_promise(BrokenPromise { guarantee, run: trial.id() });
         }
-        trial
-    }
-
-    fn record_harms(&mut self, trial: &Trial) {
-        for (objective, with_fencing) in [(Objective::Unfenced, false), (Objective::Fenced, true)] {
-            let Some(safety) = self.safety(with_fencing) else { continue };
-            let harm = trial.harm(with_fencing);
-            Worst::keep(&mut safety.harm, harm.map(|result| Worst { result, run: trial.id() }));
-            let severity = harm.map_or(0, |harm| 10 * (1 + harm as u64));
-            self.remember(objective, trial, severity + trial.early_signs());
+        if !trial.could_show_harm() || trial.is_inconclusive() {
+            return trial;
         }
-    }
-
-    /// Counts a run as evidence of safety.
-    fn count(&mut self, trial: &Trial) {
-        let subject = self.space.subject;
-        let Some(safety) = self.safety(trial.case.is_fenced) else { return };
-        safety.exceeds_promises = safety.exceeds_promises || !trial.is_covered_by_promises(subject);
-        if trial.could_show_harm() {
+        if !trial.is_affected() {
+            evidence.unaffected.get_or_insert_with(|| trial.id());
+            return trial;
+        }
+        let has_good_example = &mut self.has_good_example[usize::from(trial.case.is_fenced)];
+        let is_better = trial.is_good_example() && !std::mem::replace(has_good_example, true);
+        if let Some(safety) = self.safety(trial.case.is_fenced) {
             safety.exercised_runs += 1;
-            if safety.example.is_none() && trial.is_good_example() {
+            if safety.example.is_none() || is_better {
                 safety.example = Some(trial.id());
             }
         }
-    }
-
-    fn record_stall(&mut self, trial: Trial) {
-        if !trial.case.load.has_short_rivals() || !self.is_open(Objective::Stall) {
-            return;
-        }
-        let trial = self.await_clients(trial);
-        let Some(mut stall) = self.stall(&trial, None) else { return };
-        // Subtracting the control run can only shorten the stall, so only a new maximum needs one.
-        if Some(stall) > self.worst_stall() {
-            let Some(result) = self.controlled_stall(&trial) else { return };
-            Worst::keep(&mut self.evidence.stall, Some(Worst { result, run: trial.id() }));
-            stall = result;
-        }
-        if let Stall::Millis(score) = stall {
-            self.remember(Objective::Stall, &trial, score);
-        }
-    }
-
-    /// Repeats a run for longer while a client is still waiting at its end. Under a long lease
-    /// that is costly, so it stops when half of the events are used up.
-    fn await_clients(&mut self, mut trial: Trial) -> Trial {
-        let subject = self.space.subject;
-        let lease = subject.lease_ms.max(SCALE_MS);
-        let can_afford = self.events < self.max_events / 2;
-        for watch_ms in
-            [SCALE_MS * 3 / 2, lease + SCALE_MS / 2, lease * 2 + SCALE_MS * 3, subject.patience_ms]
-        {
-            let is_long = watch_ms == subject.patience_ms;
-            if trial.case.watch_ms >= watch_ms
-                || trial.waits(trial.onset()).pending_ms < STALL_MS
-                || is_long && self.long_runs >= LONG_RUNS
-            {
-                continue;
-            }
-            if !can_afford && watch_ms > SCALE_MS * 5 {
-                self.evidence.shortened = true;
-                break;
-            }
-            self.long_runs += u32::from(is_long);
-            trial = self.run(Case { watch_ms, ..trial.case }, trial.seed);
-            self.record_harms(&trial);
-        }
         trial
     }
 
-    fn controlled_stall(&mut self, trial: &Trial) -> Option<Stall> {
-        if trial.case.steps.is_empty() {
-            return self.stall(trial, Some(trial));
-        }
-        self.evidence.runs += 1;
-        let control = trial.control(self.space.subject);
-        self.events += control.steps();
-        self.stall(trial, Some(&control))
+    pub(super) fn safety(&mut self, is_fenced: bool) -> Option<&mut SafetyEvidence> {
+        if is_fenced { self.evidence.fenced.as_mut() } else { Some(&mut self.evidence.unfenced) }
     }
 
-    /// Returns the stall of a run; `None` if its waits may be due to contention.
-    fn stall(&self, trial: &Trial, control: Option<&Trial>) -> Option<Stall> {
-        let waits = trial.waits(trial.onset());
-        let usual = control.map_or(0, |control| control.waits(trial.onset()).longest_ms);
-        let Subject { patience_ms, exchange_ms, .. } = *self.space.subject;
-        if waits.pending_ms >= patience_ms * 3 / 4 && trial.case.watch_ms >= patience_ms / 2 {
-            // A client that waits long even without the fault, while others are still granted the
-            // lock, is starved rather than stalled.
-            let waits_anyway = usual > trial.case.load.job_ms + patience_ms / 10;
-            let starves = waits_anyway && trial.still_grants(patience_ms / 2);
-            return (!starves).then_some(Stall::Endless);
-        }
-        trial
-            .case
-            .load
-            .measures_stall(exchange_ms)
-            .then(|| Stall::Millis(waits.longest_ms.saturating_sub(usual)))
+    /// Begins a stage, and returns as many of its aims as the lock's host can afford.
+    pub(super) fn begin<'b>(&mut self, aims: &'b [Aim]) -> &'b [Aim] {
+        self.events = 0;
+        let most = (self.task.effort * SLOW_AIMS).div_ceil(Task::SLOW_EFFORT) as usize;
+        if self.space.subject.lock.host().is_slow() { &aims[..most.min(aims.len())] } else { aims }
     }
 
-    /// Adds a run to the pool of an objective.
-    fn remember(&mut self, objective: Objective, trial: &Trial, score: u64) {
-        if score == 0 {
-            return;
-        }
-        let watch_ms = trial.case.watch_ms.min(SCALE_MS * 3 / 2);
-        let case = Case { watch_ms, ..trial.case.clone() };
-        self.pools[objective as usize].add(Candidate { case, seed: trial.seed, score });
+    /// Returns true if the stage may try one more aim.
+    pub(super) fn can_afford(&mut self) -> bool {
+        let is_spent = self.events > EVENTS_PER_EFFORT * self.task.effort.max(Task::EFFORT)
+            && self.space.subject.lock.host().sees_servers();
+        self.evidence.shortened |= is_spent;
+        !is_spent && (self.go_on)()
     }
 
-    /// Simplifies the runs behind the worst results.
-    fn shrink(&mut self) {
-        for with_fencing in [false, true] {
-            let Some(worst) = self.safety(with_fencing).and_then(|it| it.harm.take()) else {
-                continue;
-            };
-            let shrunk = self.simplest(worst, |_, trial| trial.harm(with_fencing));
-            self.safety(with_fencing).expect("it had a harm").harm = Some(shrunk);
-        }
-        if let Some(worst) = self.evidence.stall.take() {
-            self.evidence.stall = Some(self.simplest(worst, Self::controlled_stall));
-        }
+    /// Returns true if the stage may try one more random case.
+    pub(super) fn can_afford_random(&mut self) -> bool {
+        let is_only_stage = self.task.goals == Goals::Promises;
+        (is_only_stage || self.events <= RANDOM_EVENTS_PER_EFFORT * self.task.effort) && self.can_afford()
     }
 
-    /// Returns the simplest variant of a run whose result is at least as bad.
-    fn simplest<T: Ord>(
+    /// Narrows down the size at which `fails` begins to return a run, starting from one that did.
+    /// Returns the largest size without one, the smallest with one, and its run.
+    pub(super) fn bisect<T>(
         &mut self,
-        mut worst: Worst<T>,
-        judge: impl Fn(&mut Self, &Trial) -> Option<T>,
-    ) -> Worst<T> {
-        let min_rivals = self.space.subject.min_rivals();
-        let case = Case::named(&worst.run.scenario);
-        let mut untried = case.map(|case| case.simpler(min_rivals)).unwrap_or_default();
-        while let Some(simpler) = untried.pop() {
-            let trial = self.run(simpler, worst.run.seed);
-            let result = trial.is_affected().then(|| judge(self, &trial)).flatten();
-            if let Some(result) = result.filter(|result| *result >= worst.result) {
-                worst = Worst { result, run: trial.id() };
-                untried = trial.case.simpler(min_rivals);
+        (mut broken, mut found): (u64, T),
+        mut fails: impl FnMut(&mut Self, u64) -> Option<T>,
+    ) -> (u64, u64, T) {
+        let is_coarse = self.space.subject.lock.host().is_slow();
+        let parts = match self.space.question {
+            Question::HolderPauses if is_coarse => 100,
+            _ if is_coarse => 12,
+            _ => 200,
+        };
+        let mut held = 0;
+        // Many faults do harm at any size.
+        let mut size = 1;
+        while broken - held > (broken / parts).max(10) && (self.go_on)() {
+            match fails(self, size) {
+                Some(run) => (broken, found) = (size, run),
+                None => held = size,
             }
+            size = held.midpoint(broken);
         }
-        worst
+        (held, broken, found)
+    }
+
+    /// Lowers a size by what other delays of the network could take from it.
+    pub(super) fn less_margin(&self, size: u64) -> u64 {
+        let subject = self.space.subject;
+        let margin_ms = subject.margin_ms();
+        let is_drift = self.space.question == Question::ClocksDrift;
+        size.saturating_sub(if is_drift { 500_000 * margin_ms / subject.lease_ms } else { margin_ms })
     }
 }

@@ -1,4 +1,4 @@
-//! The faults that belong to each row.
+//! All faults that belong to each row, from which the random pass draws.
 
 use super::Question;
 use super::step::Action::*;
@@ -44,15 +44,7 @@ impl<'a> Space<'a> {
         }
     }
 
-    /// Returns the slot of each step; `None` if the steps do not belong to this space.
-    pub(super) fn slots_of(&self, steps: &[Step]) -> Option<Vec<usize>> {
-        let mut slots = 0..self.slots.len();
-        let slot_of = |step: &Step| slots.find(|slot| self.slots[*slot].contains(&step.shape));
-        let found: Vec<usize> = steps.iter().map(slot_of).collect::<Option<_>>()?;
-        (self.slots.is_empty() || found.first() == Some(&0)).then_some(found)
-    }
-
-    fn can_inject(&self, shape: &Shape) -> bool {
+    pub(super) fn can_inject(&self, shape: &Shape) -> bool {
         let lock = &*self.subject.lock;
         let step = Step { shape: shape.clone(), moment: Moment::on(Trigger::Granted), size: 1 };
         step.faults(1).iter().all(|fault| {
@@ -88,7 +80,7 @@ impl<'a> Space<'a> {
         }
     }
 
-    fn numbered_servers(&self) -> Vec<Group> {
+    pub(super) fn numbered_servers(&self) -> Vec<Group> {
         (0..self.subject.lock.servers()).map(|index| Server(ServerId::at(index))).collect()
     }
 
@@ -144,7 +136,7 @@ impl<'a> Space<'a> {
 
     /// Returns the servers of each region, and also with the holder if the region has clients.
     /// The rivals and the storage stay outside, because no lock could serve them within it.
-    fn regions(&self) -> Vec<Vec<Group>> {
+    pub(super) fn regions(&self) -> Vec<Vec<Group>> {
         let Some(topology) = &self.subject.setup.base.network.topology else { return Vec::new() };
         let mut sets = Vec::new();
         for region in topology.regions() {
@@ -160,7 +152,7 @@ impl<'a> Space<'a> {
     }
 
     /// One region loses its links to all other servers and clients.
-    fn region_partitions(&self) -> Vec<Shape> {
+    pub(super) fn region_partitions(&self) -> Vec<Shape> {
         let cut = |inside: &Vec<Group>| {
             let all = self.numbered_servers().into_iter().chain([Rivals, Holder]);
             let outside = Vec::from_iter(all.filter(|group| !inside.contains(group)));
@@ -181,7 +173,7 @@ impl<'a> Space<'a> {
     }
 }
 
-fn without(groups: &[Group], excluded: Group) -> Vec<Group> {
+pub(super) fn without(groups: &[Group], excluded: Group) -> Vec<Group> {
     groups.iter().copied().filter(|group| *group != excluded).collect()
 }
 

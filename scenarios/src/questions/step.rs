@@ -47,6 +47,8 @@ pub(super) enum Action {
     Fast,
     /// A clock runs slow.
     Slow,
+    /// The holder's clock runs slow, and all others fast.
+    Drift,
 }
 
 /// Nodes, selected by their role at the moment of the fault or by their number.
@@ -99,7 +101,11 @@ impl Action {
     }
 
     pub(super) fn is_on_clock(self) -> bool {
-        matches!(self, Self::Ahead | Self::Back | Self::Fast | Self::Slow)
+        matches!(self, Self::Ahead | Self::Back) || self.is_rate()
+    }
+
+    pub(super) fn is_rate(self) -> bool {
+        matches!(self, Self::Fast | Self::Slow | Self::Drift)
     }
 }
 
@@ -114,6 +120,11 @@ impl Shape {
 }
 
 impl Moment {
+    /// This long after the start of the run.
+    pub(super) fn at(after_ms: u64) -> Self {
+        Self { event: None, after_ms }
+    }
+
     /// The first event of this kind.
     pub(super) fn on(event: Trigger) -> Self {
         Self { event: Some((event, 1)), after_ms: 0 }
@@ -132,6 +143,12 @@ impl Moment {
 }
 
 impl Step {
+    /// The drift of all clocks throughout a run.
+    pub(super) fn drift(ppm: u64) -> Self {
+        let shape = Shape::new(Action::Drift, &[Group::Holder], &[Group::Servers, Group::Rivals]);
+        Self { shape, moment: Moment::at(0), size: ppm }
+    }
+
     /// The time after which it ends; zero if it lasts for the rest of the run.
     pub(super) fn duration_ms(&self) -> u64 {
         if self.shape.action.is_on_clock() { 0 } else { self.size }
@@ -154,10 +171,12 @@ impl Step {
             let by = SignedDuration { back, by: time };
             ClockJump { target: nodes(), by, lasting: FaultDuration::UntilHeal }.into()
         };
-        let rate = |ppm| {
+        let rate = |target, ppm| {
             let percent = Percent::from_ppm(ppm).to_field();
-            ClockRate { target: nodes(), percent, lasting: FaultDuration::UntilHeal }.into()
+            ClockRate { target, percent, lasting: FaultDuration::UntilHeal }.into()
         };
+        let fast = |target| rate(target, Percent::ALL.ppm() + self.size);
+        let slow = || rate(nodes(), Percent::ALL.ppm().saturating_sub(self.size));
         let kind = match self.shape.action {
             Action::Pause => Pause { target: nodes(), lasting: limited }.into(),
             Action::Restart => crash(limited, DiskLoss::Kept),
@@ -171,12 +190,16 @@ impl Step {
             Action::Delay => delay(limited),
             Action::Ahead => jump(false),
             Action::Back => jump(true),
-            Action::Fast => rate(Percent::ALL.ppm() + self.size),
-            Action::Slow => rate(Percent::ALL.ppm().saturating_sub(self.size)),
+            Action::Fast => fast(nodes()),
+            Action::Slow | Action::Drift => slow(),
         };
-        let drops_messages = matches!(kind, FaultSpec::Crash(_)) && !self.shape.peers.is_empty();
-        let kinds = drops_messages.then(|| cut(true, INSTANT)).into_iter().chain([kind]);
-        kinds.map(|kind| Fault { when: self.moment.time(), kind }).collect()
+        let preceding = match kind {
+            _ if self.shape.peers.is_empty() => None,
+            FaultSpec::Crash(_) => Some(cut(true, INSTANT)),
+            FaultSpec::ClockRate(_) => Some(fast(peers())),
+            _ => None,
+        };
+        preceding.into_iter().chain([kind]).map(|kind| Fault { when: self.moment.time(), kind }).collect()
     }
 }
 

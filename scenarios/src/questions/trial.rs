@@ -1,12 +1,11 @@
 //! One run of a case, and what it shows.
 
 use super::Question;
-use super::case::{Case, exchange_ms};
+use super::case::Case;
 use super::evidence::{Harm, RunId};
-use super::probes::JobOutcome;
 use super::setup::millis;
-use super::step::{Group, HOLDER};
-use super::subject::{Subject, observe};
+use super::step::HOLDER;
+use super::subject::Subject;
 use crate::promise;
 use crate::scenario::Scenario;
 use locklab_contract::contract::{Guarantee, Trigger};
@@ -15,9 +14,10 @@ use locklab_contract::id::NodeId;
 use locklab_contract::time::Time;
 use locklab_core::spec::Verdict;
 use locklab_sim::RunOutcome;
-use locklab_sim::explore::{Explored, TriggerEvent};
+use locklab_sim::explore::{Decider, Exploration, Explored, TriggerEvent};
 use locklab_sim::outcome::Hits;
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 /// A run of a case.
 pub(super) struct Trial {
@@ -26,16 +26,47 @@ pub(super) struct Trial {
     scenario: Scenario,
     outcome: RunOutcome,
     events: Vec<TriggerEvent>,
-    /// The effects of the row's own faults, without the partitions that accompany them.
-    effects: Vec<Hits>,
+    /// The effects of the row's own fault.
+    effect: Option<Hits>,
+    /// Whether it ran until every waiter had time to be served.
+    is_whole: bool,
 }
 
-/// The longest waits for the lock in a run.
-#[derive(Clone, Copy, Default)]
-pub(super) struct Waits {
-    pub(super) longest_ms: u64,
-    /// The longest of those that had not ended when the run did.
-    pub(super) pending_ms: u64,
+/// The event after which a run has answered its question, and ends.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Until {
+    /// The end of its scenario.
+    End,
+    /// The heal.
+    Healed,
+    /// The holder's last grant.
+    Granted,
+    /// The holder's last job ends, or is overlapped.
+    JobEnds,
+    /// A rival is granted the lock at this time or later.
+    ServedAfter(u64),
+    /// The holder's last job has ended, a rival has finished one, and no write is in flight.
+    WritesLand,
+}
+
+/// What became of the holder's last job. Times are in milliseconds from the start of the run.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Job {
+    pub(super) requested: Option<u64>,
+    pub(super) granted: Option<u64>,
+    /// When the storage served its read.
+    pub(super) read: Option<u64>,
+    pub(super) checked: Option<u64>,
+    /// When the holder gave it up, unless it had passed its check.
+    pub(super) lost: Option<u64>,
+    /// When the holder began to release the lock or gave it up.
+    pub(super) ended: Option<u64>,
+    /// When a rival was next granted the lock.
+    pub(super) succeeded: Option<u64>,
+}
+
+pub(super) fn at_ms(time: Time) -> u64 {
+    millis(time.since(Time::ZERO))
 }
 
 /// Returns true if a run stopped before it could decide whether the lock was safe.
@@ -45,32 +76,77 @@ pub fn is_inconclusive(outcome: &RunOutcome) -> bool {
         .any(|guarantee| matches!(outcome.verdicts.get(guarantee), Some(Verdict::Unknown { .. })))
 }
 
-impl Trial {
-    pub(super) fn run(subject: &Subject<'_>, case: Case, seed: u64) -> Self {
-        let scenario = case.unnamed(subject.setup.base_of(case.question));
-        let Explored { outcome, events, .. } = observe(&*subject.lock, &scenario, seed);
-        let mut hits = outcome.hits.iter();
-        let effects = case.steps.iter().enumerate().filter_map(|(index, step)| {
-            let effect = hits.nth(step.faults(case.load.rivals).len() - 1)?;
-            (index == 0 || !step.shape.action.is_partition()).then(|| effect.clone())
-        });
-        let effects = effects.collect();
-        Self { case, seed, scenario, outcome, events, effects }
+impl Until {
+    fn decider(self, case: &Case) -> Option<Decider> {
+        let (mut to_grant, mut has_ended) = (case.load.jobs, false);
+        let (mut writes, mut rival_has_finished) = (0_u64, false);
+        let decides = move |TriggerEvent { at, node, trigger }| {
+            let is_own = node == HOLDER.into();
+            match trigger {
+                Trigger::Granted if is_own => to_grant = to_grant.saturating_sub(1),
+                Trigger::Lost | Trigger::Released if is_own => has_ended |= to_grant == 0,
+                Trigger::Released => rival_has_finished |= to_grant == 0,
+                Trigger::Checked => writes += 1,
+                Trigger::Written | Trigger::Rejected => writes = writes.saturating_sub(1),
+                _ => {}
+            }
+            let is_rival_served = trigger == Trigger::Granted && !is_own;
+            match self {
+                Self::End | Self::Healed => false,
+                Self::Granted => to_grant == 0,
+                Self::JobEnds => has_ended || to_grant == 0 && is_rival_served,
+                Self::ServedAfter(time) => is_rival_served && at_ms(at) >= time,
+                Self::WritesLand => has_ended && rival_has_finished && writes == 0,
+            }
+        };
+        (!matches!(self, Self::End | Self::Healed)).then(|| Box::new(decides) as Decider)
+    }
+}
+
+impl Job {
+    /// Reads the holder's `nth` job from the events of a run.
+    pub(super) fn of(events: &[TriggerEvent], nth: u64) -> Self {
+        let (mut job, mut grants) = (Self::default(), 0);
+        for event in events {
+            let (is_own, now) = (event.node == HOLDER.into(), Some(at_ms(event.at)));
+            grants += u64::from(is_own && event.trigger == Trigger::Granted);
+            let field = match (event.trigger, is_own) {
+                (Trigger::Acquires, true) if grants + 1 == nth => &mut job.requested,
+                _ if grants != nth => continue,
+                (Trigger::Granted, true) => &mut job.granted,
+                (Trigger::Granted, false) => &mut job.succeeded,
+                (Trigger::Read, _) => &mut job.read,
+                (Trigger::Checked, true) => &mut job.checked,
+                (Trigger::Lost, true) if job.checked.is_none() => &mut job.lost,
+                (Trigger::Lost | Trigger::Released, true) => &mut job.ended,
+                _ => continue,
+            };
+            *field = field.or(now);
+        }
+        Self { ended: job.lost.or(job.ended), ..job }
     }
 
-    /// Makes the same run without the faults of its case.
-    pub(super) fn control(&self, subject: &Subject<'_>) -> Self {
-        let faults = subject.setup.base_of(self.case.question).faults.clone();
-        let scenario = Scenario { faults, ..self.scenario.clone() };
-        let Explored { outcome, events, .. } = observe(&*subject.lock, &scenario, self.seed);
-        Self {
-            case: self.case.clone(),
-            seed: self.seed,
-            scenario,
-            outcome,
-            events,
-            effects: Vec::new(),
+    /// Returns true if the holder gave it up, or if a rival was granted the lock during it.
+    pub(super) fn is_lost(&self) -> bool {
+        let is_overlapped = self.succeeded.is_some_and(|it| self.checked.is_none_or(|end| it < end));
+        self.lost.is_some() || is_overlapped
+    }
+}
+
+impl Trial {
+    /// Runs a case. It skips the costly check of linearizability.
+    pub(super) fn run(subject: &Subject<'_>, case: Case, seed: u64, until: Until) -> Self {
+        let mut scenario = case.unnamed(subject.setup);
+        let is_whole = until == Until::End;
+        if !is_whole {
+            scenario = scenario.progress_within(Duration::ZERO).settle(Duration::from_millis(1));
         }
+        let is_decided = until.decider(&case);
+        let exploration = Exploration { records_events: true, is_decided, ..Exploration::default() };
+        let Explored { outcome, events, .. } = subject.lock.explore(&scenario, seed, exploration);
+        let own = case.steps.first().map(|step| step.faults(1).len() - 1);
+        let effect = own.and_then(|index| outcome.hits.get(index).cloned());
+        Self { case, seed, scenario, outcome, events, effect, is_whole }
     }
 
     pub(super) fn id(&self) -> RunId {
@@ -82,20 +158,12 @@ impl Trial {
         self.outcome.steps
     }
 
-    /// Returns what happened to the holder's first job, if the run shows that.
-    pub(super) fn job_outcome(&self) -> Option<JobOutcome> {
-        if self.harm(false).is_some() {
-            return Some(JobOutcome::Overlaps);
-        }
-        let mut own = self.events.iter().filter(|event| event.node == HOLDER.into());
-        let Some(grant) = own.find(|event| event.trigger == Trigger::Granted) else {
-            return (!self.is_inconclusive()).then_some(JobOutcome::NeverStarts);
-        };
-        own.find_map(|event| match event.trigger {
-            Trigger::Checked => Some(JobOutcome::Finishes),
-            Trigger::Lost => Some(JobOutcome::Aborts(millis(event.at.since(grant.at)))),
-            _ => None,
-        })
+    pub(super) fn events(&self) -> &[TriggerEvent] {
+        &self.events
+    }
+
+    pub(super) fn job(&self) -> Job {
+        Job::of(&self.events, self.case.load.jobs)
     }
 
     /// Returns true if the run may hide a violation. Hosts of real code also withhold the verdicts
@@ -109,7 +177,12 @@ impl Trial {
 
     /// Returns true if the row's fault took effect, or if the row has none.
     pub(super) fn is_affected(&self) -> bool {
-        self.case.steps.is_empty() || self.effects.iter().any(|effect| effect.count > 0)
+        self.effect.as_ref().is_none_or(|effect| effect.count > 0)
+    }
+
+    /// The time at which the row's fault began; `None` if it never did.
+    pub(super) fn onset_ms(&self) -> Option<u64> {
+        self.effect.as_ref().map_or(Some(0), |effect| effect.injected.map(at_ms))
     }
 
     /// Returns true if a replay reports that no update was lost, and not that this went untested.
@@ -117,33 +190,17 @@ impl Trial {
         self.outcome.verdicts.get(&Guarantee::NoLostUpdate) == Some(&Verdict::Held)
     }
 
-    /// Returns true if the row's fault was injected on its target, two clients used the lock,
-    /// a job finished, and a rival wanted the lock after the fault.
+    /// Returns true if the row's fault was injected, two clients used the lock, and a job finished.
     pub(super) fn could_show_harm(&self) -> bool {
-        let injected = self.effects.iter().filter_map(|effect| effect.injected).min();
-        let Some(injected) = injected.or(self.case.steps.is_empty().then_some(Time::ZERO)) else {
-            return false;
-        };
         let of_kind = |trigger| self.events.iter().filter(move |event| event.trigger == trigger);
-        // With fencing, only two clients that write can do harm.
-        let usage = if self.case.is_fenced { Trigger::Checked } else { Trigger::Granted };
+        // With fencing, only two clients that write can do harm. A crashed holder writes no more.
+        let writes = self.case.is_fenced && self.case.question != Question::HolderCrashes;
+        let usage = if writes { Trigger::Checked } else { Trigger::Granted };
         let first_owner = of_kind(usage).next().map(|event| event.node);
-        let is_contended =
-            self.waits_where(injected, |client| client != HOLDER.into()).longest_ms > 0;
-        let needs_holder = matches!(
-            self.case.question,
-            Question::HolderPauses | Question::HolderPartitioned | Question::HolderCrashes
-        );
-        of_kind(usage).any(|event| Some(event.node) != first_owner)
-            && of_kind(Trigger::Written).next().is_some()
-            && is_contended
-            && (!needs_holder || self.holder_is_busy(injected))
-    }
-
-    /// Returns true if the holder is between a request and the end of its release.
-    fn holder_is_busy(&self, at: Time) -> bool {
-        let last = self.events.iter().rfind(|event| event.node == HOLDER.into() && event.at <= at);
-        last.is_some_and(|event| !matches!(event.trigger, Trigger::Released | Trigger::Lost))
+        // A lock that stops for good grants nothing that could do harm.
+        let is_contended = of_kind(usage).any(|event| Some(event.node) != first_owner)
+            || !self.case.question.has_size() && !self.pending_requests().is_empty();
+        self.onset_ms().is_some() && is_contended && of_kind(Trigger::Written).next().is_some()
     }
 
     fn violated(&self) -> impl Iterator<Item = Guarantee> {
@@ -151,153 +208,62 @@ impl Trial {
         verdicts.filter(|(_, verdict)| verdict.is_broken()).map(|(guarantee, _)| *guarantee)
     }
 
-    /// Returns the worst harm that it shows for a storage with or without fencing.
-    pub(super) fn harm(&self, with_fencing: bool) -> Option<Harm> {
-        let harms = self.violated().filter_map(|violated| match with_fencing {
-            true => Harm::fenced(violated, self.case.is_fenced),
+    /// Returns the worst harm that it shows for its storage.
+    pub(super) fn harm(&self) -> Option<Harm> {
+        let harms = self.violated().filter_map(|violated| match self.case.is_fenced {
+            true => Harm::fenced(violated, true),
             false => Harm::unfenced(violated),
         });
         harms.max()
     }
 
-    /// Counts the events that often precede a harm, such as servers that disagree.
-    pub(super) fn early_signs(&self) -> u64 {
-        let violations = self.violated().filter(|violated| {
-            matches!(
-                violated,
-                Guarantee::Agreement | Guarantee::GrantExclusion | Guarantee::MutualExclusion
-            )
-        });
-        let has_expired = self.outcome.goals.contains(&Goal::LeaseExpiredUnderHolder);
-        violations.count() as u64 + u64::from(has_expired)
-    }
-
-    /// If a rival was granted the lock during a job that the holder then gave up, returns the case
-    /// in which that job ends while both hold the lock.
-    pub(super) fn with_write_in_overlap(&self) -> Option<Case> {
-        let is_grant = |event: &&TriggerEvent| event.trigger == Trigger::Granted;
-        let mut own = self.events.iter().filter(|event| event.node == HOLDER.into());
-        let lost = own.clone().find(|event| event.trigger == Trigger::Lost)?.at;
-        let granted = own.rfind(|event| is_grant(event) && event.at < lost)?.at;
-        let mut grants = self.events.iter().filter(is_grant);
-        let shared = grants.find(|event| granted < event.at && event.at < lost)?.at;
-        let true_ms = millis(shared.since(granted) + lost.since(shared) / 2);
-        Some(self.case.with_job_of(true_ms))
-    }
-
-    /// If the holder gave up a job and the lock then passed on at once, returns the case in which
-    /// that job ends this much earlier. Its write is then in flight during the handover.
-    pub(super) fn with_write_in_handover(&self, margin_ms: u64) -> Option<Case> {
-        let is_loss = |it: &&TriggerEvent| it.node == HOLDER.into() && it.trigger == Trigger::Lost;
-        let lost =
-            self.events.iter().find(is_loss).filter(|it| self.is_granted_just_after(it.at))?.at;
-        let began = self.events.iter().rfind(|it| it.trigger == Trigger::Read && it.at < lost)?.at;
-        let true_ms = millis(lost.since(began)).checked_sub(margin_ms)?;
-        Some(self.case.with_job_of(true_ms))
-    }
-
-    /// Returns true if the lock's promises are a reason to expect no harm under these faults.
-    /// Without fencing, mutual exclusion is enough only if a last write has time to arrive.
-    pub(super) fn is_covered_by_promises(&self, subject: &Subject<'_>) -> bool {
-        let promises = |guarantee| self.is_promised(subject, guarantee);
-        if self.case.is_fenced {
-            return promises(Guarantee::NoLostUpdate);
-        }
-        let has_lost = || self.events.iter().any(|event| event.trigger == Trigger::Lost);
-        let can_be_overtaken = self.case.question == Question::WriteDelayed
-            || self.case.cuts_off_storage()
-            || subject.frees_lost_lock && has_lost()
-            || self.has_abrupt_handover();
-        promises(Guarantee::MutualExclusion)
-            && (!can_be_overtaken || promises(Guarantee::NoLostUpdate))
-    }
-
-    /// Returns true if the lock passed on just after the holder lost it or crashed during a job.
-    pub(super) fn has_abrupt_handover(&self) -> bool {
-        let mut own = self.events.iter().filter(|event| event.node == HOLDER.into());
-        let losses = own.clone().filter(|it| it.trigger == Trigger::Lost).map(|it| it.at);
-        let dies_in_job = self.case.question == Question::HolderCrashes
-            && own.next_back().is_some_and(|last| last.trigger == Trigger::Granted);
-        let crash = self.effects.first().and_then(|it| it.injected).filter(|_| dies_in_job);
-        losses.chain(crash).any(|end| self.is_granted_just_after(end))
-    }
-
-    /// Returns true if the next grant may overtake a write that was sent at this time.
-    fn is_granted_just_after(&self, time: Time) -> bool {
-        let next = self.events.iter().find(|it| it.trigger == Trigger::Granted && it.at > time);
-        next.is_some_and(|grant| millis(grant.at.since(time)) <= exchange_ms(&self.scenario))
-    }
-
-    fn is_promised(&self, subject: &Subject<'_>, guarantee: Guarantee) -> bool {
-        let mut promises = subject.promises.iter().filter(|it| it.guarantee == guarantee);
-        promises.any(|it| promise::inside(it, &self.scenario).is_ok())
+    /// Returns true if it has an event that often precedes a harm, such as servers that disagree.
+    pub(super) fn has_early_signs(&self) -> bool {
+        self.violated().any(|it| it != Guarantee::Progress)
+            || self.outcome.goals.contains(&Goal::LeaseExpiredUnderHolder)
     }
 
     /// Returns the violated guarantees that are promised or required.
     pub(super) fn broken_promises(&self, subject: &Subject<'_>) -> Vec<Guarantee> {
         let is_required = |guarantee| self.scenario.required().any(|it| it == guarantee);
-        let expected =
-            self.violated().filter(|it| is_required(*it) || self.is_promised(subject, *it));
+        let judged = self.violated().filter(|it| self.is_whole || *it != Guarantee::Progress);
+        // A replay runs the whole scenario, whose length a promise may depend on.
+        let whole = || self.case.unnamed(subject.setup);
+        let expected = judged.filter(|it| is_required(*it) || subject.promises(*it, &whole()));
         promise::failures(&self.outcome, &Vec::from_iter(expected))
     }
 
-    /// The time of its first fault.
-    pub(super) fn onset(&self) -> Time {
-        self.outcome.hits.iter().filter_map(|effect| effect.injected).min().unwrap_or(Time::ZERO)
+    /// Returns the longest time since the fault began in which clients waited and none was granted
+    /// the lock, and whether that lasted until the end. A holder that the fault disables is left out,
+    /// as is the time until `start_ms`.
+    pub(super) fn outage(&self, start_ms: u64) -> (u64, bool) {
+        let (onset, omits_holder) = (self.onset_ms().unwrap_or(0).max(start_ms), self.case.disables_holder());
+        let (mut waiters, mut since, mut longest) = (Vec::new(), onset, 0);
+        for event in self.events.iter().filter(|it| !omits_holder || it.node != HOLDER.into()) {
+            let now = at_ms(event.at).max(onset);
+            if event.trigger == Trigger::Acquires && !waiters.contains(&event.node) {
+                since = if waiters.is_empty() { now } else { since };
+                waiters.push(event.node);
+            } else if event.trigger == Trigger::Granted {
+                longest = longest.max(now - since);
+                since = now;
+                waiters.retain(|waiter| *waiter != event.node);
+            }
+        }
+        let pending = if waiters.is_empty() { 0 } else { at_ms(self.outcome.end).saturating_sub(since) };
+        (longest.max(pending), pending > longest)
     }
 
-    /// Returns the waits from this time on. A holder that is itself paused, crashed or partitioned
-    /// is excluded, because no lock could serve it.
-    pub(super) fn waits(&self, from: Time) -> Waits {
-        let is_victim =
-            |side: &[Group]| side.contains(&Group::Holder) && !side.contains(&Group::Rivals);
-        let mut shapes = self.case.steps.iter().map(|step| &step.shape);
-        let omits_holder = shapes
-            .any(|it| !it.action.is_on_clock() && (is_victim(&it.nodes) || is_victim(&it.peers)));
-        self.waits_where(from, |client| !omits_holder || client != HOLDER.into())
-    }
-
-    fn waits_where(&self, from: Time, counts: impl Fn(NodeId) -> bool) -> Waits {
-        let length = |start: Time, end: Time| millis(end.max(from).since(start.max(from)));
-        let mut longest_ms = 0;
-        let pending =
-            self.requests(counts, |start, end| longest_ms = longest_ms.max(length(start, end)));
-        let pending_ms = pending.values().min().map_or(0, |it| length(*it, self.outcome.end));
-        Waits { longest_ms: longest_ms.max(pending_ms), pending_ms }
-    }
-
-    /// Reports the times of each request of some clients and its grant. Returns the requests that
-    /// were never granted.
-    pub(super) fn requests(
-        &self,
-        counts: impl Fn(NodeId) -> bool,
-        mut granted: impl FnMut(Time, Time),
-    ) -> BTreeMap<NodeId, Time> {
+    /// Returns the requests that were never granted, each with its client.
+    pub(super) fn pending_requests(&self) -> BTreeMap<NodeId, Time> {
         let mut requests = BTreeMap::new();
-        for event in self.events.iter().filter(|event| counts(event.node)) {
+        for event in &self.events {
             if event.trigger == Trigger::Acquires {
                 requests.entry(event.node).or_insert(event.at);
-            } else if event.trigger == Trigger::Granted
-                && let Some(start) = requests.remove(&event.node)
-            {
-                granted(start, event.at);
+            } else if event.trigger == Trigger::Granted {
+                requests.remove(&event.node);
             }
         }
         requests
-    }
-
-    /// Returns true if some client was granted the lock within this time before the end.
-    pub(super) fn still_grants(&self, within_ms: u64) -> bool {
-        let last = self.events.iter().rfind(|event| event.trigger == Trigger::Granted);
-        last.is_some_and(|grant| millis(self.outcome.end.since(grant.at)) < within_ms)
-    }
-
-    /// The time from the end of the holder's job to the next grant, or to the end of the run.
-    pub(super) fn handover_ms(&self) -> Option<u64> {
-        let mut events = self.events.iter();
-        let finished =
-            events.find(|it| it.node == HOLDER.into() && it.trigger == Trigger::Checked)?;
-        let next = events.find(|event| event.trigger == Trigger::Granted);
-        Some(millis(next.map_or(self.outcome.end, |grant| grant.at).since(finished.at)))
     }
 }

@@ -46,7 +46,7 @@ impl Overrides {
         *self == Self::default()
     }
 
-    /// Applies the overrides to a worst-case scenario, such as an envelope's, without making it
+    /// Applies the overrides to a standard failure scenario, without making it
     /// easier: work that outlasted the default lease outlasts the new one, and a pause may fall
     /// anywhere between two renewals.
     #[must_use]

@@ -2,7 +2,7 @@
 
 use super::{SearchTask, search, search_until_first};
 use crate::catalogue::cluster;
-use crate::questions::{Case, Question, Setup, Subject};
+use crate::questions::{Case, Goals, Question, Setup, Subject, Task};
 use crate::registry::{RegisteredLock, Registry};
 use crate::scenario::Scenario;
 use locklab_contract::contract::Guarantee;
@@ -151,8 +151,8 @@ fn search_at_random(
 fn search_row(lock: &RegisteredLock, row: Question, seeds: u64) -> Outcome {
     let setup = Setup::of(lock, Scenario::default());
     let subject = Subject::new(lock, &setup);
-    let evidence =
-        subject.search(row, SEED, seeds * subject.runs_per_seed(row), &|| !runs_are_stopped());
+    let task = Task { seed: SEED, effort: seeds, goals: Goals::Promises };
+    let evidence = subject.search(row, task, &|| !runs_are_stopped());
     let failures = evidence.broken_promises.iter().map(|broken| {
         let case = Case::named(&broken.run.scenario).expect("a case can be rebuilt from its name");
         Failure {

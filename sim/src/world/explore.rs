@@ -43,6 +43,7 @@ impl World {
     /// Runs until the end, or until the system has recovered.
     pub(crate) fn explore(mut self, exploration: Exploration, mut follower: Follower) -> Explored {
         self.events = exploration.records_events.then(Vec::new);
+        self.is_decided = exploration.is_decided;
         let Exploration { from, recovers_after, history, archive, director, eagerness, .. } =
             exploration;
         self.observer = self.observer.exploring(self.system.semantics(), history);

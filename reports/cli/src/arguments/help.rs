@@ -7,7 +7,7 @@ use locklab_scenarios::program;
 const TASKS: [(&str, &[&str]); 5] = [
     (
         "Choose and compare locks",
-        &["choose", "about", "lease", "envelope", "compare", "run", "load", "live"],
+        &["choose", "about", "lease", "compare", "run", "load", "live"],
     ),
     (
         "Test your code",

@@ -16,14 +16,15 @@ use locklab_formats::exit::Exit;
 use locklab_formats::gaps;
 use locklab_formats::{html, tables};
 use locklab_limits::advice::Candidate;
-use locklab_limits::advice::{Choice, Needs, Requirements, Safety, WorkloadKind, dangers};
+use locklab_limits::advice::{Choice, Loss, Needs, Requirements, Safety, WorkloadKind, dangers};
 use locklab_limits::deployment::describe;
 use locklab_limits::limits::{Trial, known};
 use locklab_protocols::profiles::TIMEOUTS;
 use locklab_scenarios::deployment::{Deployment, Usage};
 use locklab_scenarios::gap::Gap;
+use locklab_scenarios::questions::{Case, Setup};
 use locklab_scenarios::registry::Registry;
-use locklab_scenarios::scenario::{Overrides, Scenario};
+use locklab_scenarios::scenario::{LEASE, Overrides, Scenario};
 use locklab_text::terminal::{Terminal, is_watched, many};
 use questions::Interview;
 use std::io::{self, IsTerminal};
@@ -51,6 +52,10 @@ pub(crate) struct Choose {
     /// `yes` [default: consider both cases]
     #[arg(long, value_name = "yes|no", value_parser = BoolishValueParser::new(), hide_possible_values = true, num_args = 0..=1, default_missing_value = "yes")]
     replicas: Option<bool>,
+    /// Require that the lock is still granted after the permanent loss of any one server, or of
+    /// any one region of --servers-in or --system
+    #[arg(long, value_enum, value_name = "LOSS")]
+    survive: Option<Survive>,
     /// Longest process pause, such as a garbage collection or a VM migration [default: 15s]
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     pause: Option<Duration>,
@@ -58,7 +63,7 @@ pub(crate) struct Choose {
     /// consider all products]
     #[arg(long, value_name = "PRODUCT", value_delimiter = ',')]
     have: Vec<String>,
-    /// Number of seeds for each combination of lock, fault and injection time
+    /// Number of searches of each lock and fault, each with another seed
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = value_parser!(u64).range(1..=100_000))]
     seeds: u64,
     /// Write scenario files for `run` and `compare` to this directory: one for each kind of fault,
@@ -93,6 +98,15 @@ enum Harm {
     Waste,
     /// Lost or wrong data, such as a balance, an order or a file
     Damage,
+}
+
+/// What may fail for good.
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
+enum Survive {
+    /// Any one server
+    Server,
+    /// All servers of any one region
+    Region,
 }
 
 /// What the lock guards.
@@ -134,6 +148,9 @@ impl Choose {
         let registry = Registry::empty().with_entries(locks.into_iter().cloned().collect());
         let registry = self.deployment.deploy(registry, needs.system.clone(), Usage::Limits)?;
         let deployment = registry.deployment();
+        if needs.survives == Some(Loss::Region) && !Setup::new(Scenario::default(), deployment).has_regions() {
+            return Err(CliError::asked("`--survive region` needs several regions; pass `--servers-in` or `--system`"));
+        }
         needs.system.hold = deployment.job();
         let locks = Vec::from_iter(&*registry.entries().to_vec().leak());
         let progress = format!("searching {} for the worst timing", many(locks.len(), "lock"));
@@ -173,6 +190,7 @@ impl Choose {
             workload: self.workload.map(Into::into),
             pause: self.pause.unwrap_or(Requirements::default().pause),
             replicas: self.replicas,
+            survives: self.survive.map(|it| if it == Survive::Server { Loss::Server } else { Loss::Region }),
             same_database: self.same_database,
             checks_tokens: self.fence,
             system: self.numbers.with_lease(self.lease),
@@ -203,8 +221,13 @@ fn write_scenarios(
     for limits in choice.candidates.iter().map(|candidate| &candidate.limits) {
         for (fault, run) in limits.counterexamples() {
             let trial = Trial::find(&run.scenario).map(|trial| trial.scenario_in(deployment));
+            let case = Case::named(&run.scenario).map(|case| {
+                let lease = limits.timeouts_ms.get(LEASE).map(|it| Duration::from_millis(*it));
+                let system = deployment.or(&Overrides { lease, ..Overrides::default() });
+                Setup::new(Scenario::default(), &system).scenario(&case)
+            });
             // A violation that follows from a product's design has no run.
-            if let Some(scenario) = trial.or_else(|| known::scenario(&run.scenario)) {
+            if let Some(scenario) = case.or(trial).or_else(|| known::scenario(&run.scenario)) {
                 write(&format!("{}-{}", limits.lock, fault.replace(' ', "-")), &scenario)?;
             }
         }

@@ -24,7 +24,6 @@ use locklab_formats::report::{CellAssessment, Report, ReportCell, Seeds};
 use locklab_formats::tables;
 use locklab_scenarios::gap::Gap;
 use locklab_text::terminal::Terminal;
-use plan::Scope;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -49,8 +48,8 @@ pub(crate) struct Compare {
     /// `lease=5s,10s,30s`
     #[arg(long, value_name = "KEY=VALUES")]
     vary: Option<Vary>,
-    /// Number of seeds per lock and scenario [default: 3; 20 with --scenario or --shard; 5 for
-    /// --adapter]. With the default of 3, scenarios with unexpected or inconclusive results get 20
+    /// Number of seeds per lock and scenario [default: 3; 1 if only the table of built-in locks is
+    /// printed; 20 with --scenario or --shard; 5 for --adapter]. By default, scenarios with unexpected or inconclusive results get 20
     /// seeds. The searches behind the table grow in proportion to N; their default equals 20
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000_000))]
     seeds: Option<u64>,
@@ -97,10 +96,7 @@ impl Compare {
         stop_runs_on_ctrl_c(&stop)?;
 
         let limits = plan.limits().filter(|_| !stop.load(Ordering::Relaxed));
-        let limits_come_first = match self.format {
-            Format::Table => plan.scope != Scope::Table,
-            format => format == Format::Details,
-        };
+        let limits_come_first = matches!(self.format, Format::Table | Format::Details);
         if let Some(limits) = limits.as_ref().filter(|_| limits_come_first && self.shard.is_none())
         {
             output::print(&tables::limits(limits, terminal));

@@ -87,18 +87,6 @@ pub(super) const LOAD: &str = "Examples:
 
 The load is the total number of lock requests per second from all clients. It is open-loop: requests arrive at random, even while a client is busy, and latency is measured from arrival.";
 
-pub(super) const ENVELOPE: &str = "Examples:
-  locklab envelope --over pause
-      Find the longest holder pause that each lock tolerates
-  locklab envelope --html envelope.html
-      Measure all faults and write an HTML report
-  locklab envelope raft redlock --over clock-rate
-      Compare two locks under clock drift
-  locklab envelope ttl --over pause --lease 30s --rtt 80ms --pause 20s
-      Check your own lease, round-trip time and pause length
-  locklab envelope ttl --guarantee no-lost-update --seeds 200 --state ttl-envelope.json
-      Use more seeds, and save progress so that the command can resume";
-
 pub(super) const GATE: &str = "Examples:
   locklab gate --baseline baseline.json --report report.json --update
       Create or update a baseline from a report

@@ -4,24 +4,22 @@ use crate::error::CliError;
 use crate::ignored;
 use crate::options::deployment::DeploymentOptions;
 use crate::options::named::library::{LibraryOptions, is_library};
-use crate::options::named::product_notes;
+use crate::options::named::{self, product_notes};
 use crate::options::overrides::{SystemOptions, fits_lease};
 use crate::output::{self, Output, note, progress};
 use crate::stop::end_on_ctrl_c;
 use clap::{Args, value_parser};
 use locklab_contract::text::parse_duration;
-use locklab_formats::envelope::LeaseReport;
+use locklab_formats::leases::LeaseReport;
 use locklab_formats::exit::Exit;
 use locklab_formats::gaps;
 use locklab_formats::html;
-use locklab_limits::advice::{LimitTable, TradeOff};
+use locklab_limits::advice::{LeaseRow, LeaseTime, LimitTable, TradeOff};
 use locklab_limits::deployment::options;
-use locklab_limits::envelope::{LeaseRow, LeaseTime, LeaseTradeOff};
-use locklab_limits::limits::Conditions;
 use locklab_scenarios::deployment::Usage;
 use locklab_scenarios::gap::Gap;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
-use locklab_scenarios::scenario::Scenario;
+use locklab_scenarios::scenario::{LEASE, Scenario};
 use locklab_scenarios::story::span;
 use locklab_text::terminal::Terminal;
 use rayon::prelude::*;
@@ -54,7 +52,7 @@ pub(crate) struct Lease {
     /// Longest pause that you expect; the output shows which leases tolerate it
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     pause: Option<Duration>,
-    /// Number of seeds per pause length and start time
+    /// Number of searches per lease, each with another seed
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = value_parser!(u64).range(1..=100_000))]
     seeds: u64,
     /// Write a JSON report to FILE
@@ -122,6 +120,14 @@ impl Lease {
         if names.is_empty() && !self.library.is_given() {
             names.push("ttl".to_owned());
         }
+        // Settings in a name may suit only the leases that are asked for, and not the default.
+        let with_leases = |name: String| match named::lock(&name) {
+            Err(_) if name.contains(':') && !self.leases.is_empty() => {
+                self.leases.iter().map(|it| format!("{name},{LEASE}={}ms", it.as_millis())).collect()
+            }
+            _ => vec![name],
+        };
+        let names = Vec::from_iter(names.into_iter().flat_map(with_leases));
         let registry = self.library.select_in(&names, Some(&product_notes::own_timeouts()))?;
         self.deployment.deploy(registry, self.numbers.with_lease(None), Usage::Limits)
     }
@@ -131,9 +137,7 @@ impl Lease {
         let note = |text: &str| {
             note(self.quiet, &format!("{}, lease {}: {text}", lock.name(), span(lease)))
         };
-        let conditions =
-            Conditions { lease: Some(lease), product_timeouts: true, ..Conditions::default() };
-        match TradeOff::measure(lock, &conditions, 1..self.seeds + 1, false) {
+        match TradeOff::measure(lock, lease, 1..self.seeds + 1) {
             Ok(TradeOff { row, beyond, is_simulated }) => {
                 if let Some(run) = beyond.filter(|_| !is_simulated) {
                     note(&format!("the limit is not simulated: {}", run.description));
@@ -141,7 +145,7 @@ impl Lease {
                 row
             }
             Err(why) => {
-                note(&why.to_string());
+                note(&why);
                 let lease = u64::try_from(lease.as_millis()).unwrap_or(u64::MAX);
                 LeaseRow { protocol: lock.name().to_owned(), lease, ..LeaseRow::default() }
             }
@@ -159,6 +163,7 @@ impl Lease {
         }
         let leases = match (lock.preset_lease(), &self.leases[..]) {
             (Some(lease), []) => BTreeSet::from([lease]),
+            (Some(lease), leases) if leases.contains(&lease) => BTreeSet::from([lease]),
             (Some(_), _) => {
                 return Err(CliError::Asked(format!(
                     "both `{name}` and `--leases` set the lease; remove one of them"
@@ -168,8 +173,8 @@ impl Lease {
             (None, leases) => leases.iter().copied().collect(),
         };
         for lease in &leases {
-            if !(SHORTEST..=LeaseTradeOff::LONGEST).contains(lease) {
-                let [lease, least, most] = [*lease, SHORTEST, LeaseTradeOff::LONGEST].map(span);
+            if !(SHORTEST..=TradeOff::LONGEST).contains(lease) {
+                let [lease, least, most] = [*lease, SHORTEST, TradeOff::LONGEST].map(span);
                 return Err(CliError::Asked(format!(
                     "the lease {lease} is out of range: it must be between {least} and {most}"
                 )));

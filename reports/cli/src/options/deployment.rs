@@ -6,7 +6,7 @@ pub(crate) use scenarios::{apply, put_into, put_into_built_in, put_into_replay};
 
 use crate::error::CliError;
 use crate::ignored;
-use crate::options::named::{self, library};
+use crate::options::named;
 use crate::options::overrides::{HEADING, fits_locks};
 use crate::output;
 use clap::Args;
@@ -61,18 +61,12 @@ impl DeploymentOptions {
         numbers: Overrides,
         usage: Usage,
     ) -> Result<Registry, CliError> {
-        if self.is_given() && usage == Usage::Limits && library::any_in(&registry) {
-            return Err(CliError::asked(
-                "the limits of a real library cannot use `--system` or regions\n  \
-                 help: pass `--hold` and `--rtt`, or name its product instead of `--adapter`",
-            ));
-        }
         let file = self.system.as_deref().map(|path| read(path, &registry, usage)).transpose()?;
         let placement =
             Placement { servers: self.servers_in.clone(), clients: self.clients_in.clone() };
         let deployment = Deployment::new(file, numbers, placement).map_err(CliError::asked)?;
         let registry = registry.deployed(&deployment);
-        // A search for limits reports a lock that rejects the numbers as not tested.
+        // Advice reports a lock that rejects the numbers as not tested.
         if self.is_given() || usage == Usage::Table {
             registry.entries().iter().try_for_each(check)?;
         }
@@ -86,7 +80,7 @@ fn read(path: &str, registry: &Registry, usage: Usage) -> Result<Arc<SystemFile>
     for warning in file.warnings(usage) {
         output::tell(&format!("warning: {warning}"));
     }
-    ignored::record(file.ignored_settings(usage));
+    ignored::record(file.ignored_settings());
     let mut gaps =
         named::warn_of_lacked_settings(Path::new(path), file.scenario(), registry.entries());
     // As with `--lease`, a system's lease is for the locks that have one.

@@ -10,7 +10,6 @@ use crate::ignored;
 use crate::output;
 use locklab_contract::family::Description;
 use locklab_limits::advice::{default_failure_modes, find_failure_mode};
-use locklab_limits::envelope::ScalableFault;
 use locklab_limits::limits::Trial;
 use locklab_protocols::profiles::Product;
 use locklab_scenarios::any_lock::AnyLock;
@@ -319,9 +318,7 @@ pub(crate) fn find_scenario(
     if let Ok(found) = catalogue::find(name) {
         return budgeted(guests::admit(found, registry), registry);
     }
-    if let Some(found) =
-        ScalableFault::find(name).or_else(|| locklab_comparison::fixed::find(name, None))
-    {
+    if let Some(found) = locklab_comparison::fixed::find(name, None) {
         return budgeted(found, registry);
     }
     if let Some(found) = registry.async_scenarios().into_iter().find(|found| found.name == name) {

@@ -6,13 +6,10 @@ use crate::output;
 use clap::Args;
 use locklab_contract::text::percent::Percent;
 use locklab_contract::text::{UsageError, parse_duration};
-use locklab_limits::envelope::ScalableFault;
 use locklab_scenarios::deployment::Deployment;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
 use locklab_scenarios::scenario::{Overrides, Scenario};
 use std::time::Duration;
-
-pub(crate) use locklab_limits::deployment::number_options as options;
 
 pub(crate) const HEADING: &str = "Scenario overrides";
 
@@ -67,11 +64,6 @@ impl OverrideOptions {
     pub(crate) fn numbers(&self) -> Overrides {
         Overrides { pause: self.pause, ..self.system.with_lease(self.lease) }
     }
-
-    /// Returns the overrides without the pause, which is the size of a fault.
-    pub(crate) fn conditions(&self) -> Overrides {
-        self.system.with_lease(self.lease)
-    }
 }
 
 /// Fails if `--lease` applies to none of these locks, and warns if it applies only to some.
@@ -98,27 +90,6 @@ pub(crate) fn fits_lease(lease: Duration, registry: &Registry) -> Result<(), Cli
         .map_err(|wrong| unfit(&numbers.into(), &wrong))
 }
 
-/// Fails if an override affects none of the measured faults, or if a lock rejects it.
-pub(crate) fn fits_envelopes(
-    numbers: &Overrides,
-    overs: &[ScalableFault],
-    registry: &Registry,
-) -> Result<(), CliError> {
-    fits_locks(numbers, registry)?;
-    if numbers.pause.is_some() && !overs.contains(&ScalableFault::Pause) {
-        let message = "`--pause` sets the duration of pause faults, but none is being measured; add `--over \
-             pause`";
-        return Err(CliError::Asked(message.to_owned()));
-    }
-    for over in overs.iter().filter(|_| !numbers.is_empty()) {
-        let scenario = over.scenario(over.most_with(numbers.lease));
-        let scenario = conditions(numbers, *over).put_into_worst_case(scenario);
-        named::checked(scenario, registry)
-            .map_err(|wrong| unfit(&numbers.clone().into(), &wrong))?;
-    }
-    Ok(())
-}
-
 /// Attributes an error in a scenario to the options that changed it, because no file contains it.
 pub(crate) fn unfit(deployment: &Deployment, error: &CliError) -> CliError {
     let why = match error {
@@ -136,46 +107,6 @@ pub(crate) fn no_lease() -> CliError {
         "`--lease` has no effect: the selected locks do not use a lease in the selected scenarios"
             .to_owned(),
     )
-}
-
-/// Returns the overrides, except the one that is being varied.
-pub(crate) fn conditions(numbers: &Overrides, over: ScalableFault) -> Overrides {
-    let clock_rate = match over {
-        // Each clock has one rate.
-        ScalableFault::ClockRate
-        | ScalableFault::ClientClockRate
-        | ScalableFault::CutOffClockRate => None,
-        ScalableFault::Pause
-        | ScalableFault::ClockJump
-        | ScalableFault::ClientClockJump
-        | ScalableFault::Delay
-        | ScalableFault::Loss
-        | ScalableFault::Partition
-        | ScalableFault::Load
-        | ScalableFault::Distance => numbers.clock_rate,
-    };
-    let round_trip = numbers.round_trip.filter(|_| over != ScalableFault::Distance);
-    Overrides { pause: None, clock_rate, round_trip, ..numbers.clone() }
-}
-
-/// Returns the size that the overrides give a fault.
-pub(crate) fn yours(numbers: &Overrides, over: ScalableFault) -> Option<u64> {
-    let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-    match over {
-        ScalableFault::Pause => numbers.pause.map(millis),
-        ScalableFault::Distance => numbers.round_trip.map(millis),
-        ScalableFault::ClockRate
-        | ScalableFault::ClientClockRate
-        | ScalableFault::CutOffClockRate => {
-            numbers.clock_rate.map(|rate| Percent::from_field(rate).ceil().into())
-        }
-        ScalableFault::ClockJump
-        | ScalableFault::ClientClockJump
-        | ScalableFault::Delay
-        | ScalableFault::Loss
-        | ScalableFault::Partition
-        | ScalableFault::Load => None,
-    }
 }
 
 #[cfg(unix)]

@@ -5,14 +5,12 @@ mod searches;
 pub(crate) use searches::Plan;
 
 use crate::error::CliError;
-use crate::options::deployment;
 use crate::options::named::table::runs_case;
-use crate::options::named::{self, library};
+use crate::options::named::library;
 use crate::runs::Pairs;
-use locklab_comparison::suite::Suite;
 use locklab_contract::text::parse_duration;
 use locklab_formats::outcomes::Answer;
-use locklab_formats::report::{Report, ReportContext, Seeds};
+use locklab_formats::report::{Report, Seeds};
 use locklab_limits::advice::LimitTable;
 use locklab_scenarios::any_lock::hosted::Host;
 use locklab_scenarios::catalogue;
@@ -23,13 +21,9 @@ use locklab_scenarios::scenario::{LEASE, Scenario, SettingsTable};
 use locklab_scenarios::story::span;
 use serde_json::Value;
 use std::sync::atomic::AtomicBool;
-use std::time::Duration;
 
 /// The settings besides the lease that decide the outcome of a fault.
 const DECISIVE_SETTINGS: [&str; 3] = ["expiry", "keepalive", "persist"];
-
-/// The longest lease for which a comparison searches all limits of a cluster.
-const LONG_LEASE: Duration = Duration::from_secs(120);
 
 /// Selects each lock's share of the default scenarios. It does not depend on the other locks.
 pub(crate) fn default_pairs(
@@ -64,12 +58,7 @@ fn is_only_for_libraries(scenario: &str) -> bool {
 pub(crate) fn limits(locks: &Registry) -> Option<LimitTable> {
     let simulated =
         Vec::from_iter(locks.entries().iter().filter(|it| !library::is_library(it.name())));
-    (!simulated.is_empty()).then(|| LimitTable::of_locks(&simulated, has_costly_limits))
-}
-
-/// Returns true if a cluster would exchange heartbeats throughout many long trials.
-pub(crate) fn has_costly_limits(lock: &RegisteredLock) -> bool {
-    lock.stated_lease() > Some(LONG_LEASE) && lock.build(&Scenario::default()).servers() > 1
+    (!simulated.is_empty()).then(|| LimitTable::of_locks(&simulated))
 }
 
 /// Begins the description of each lock in a report with its configuration.
@@ -121,25 +110,13 @@ pub(crate) fn answer(
             question.name()
         )));
     }
-    let rows = &[&[question], question.includes()].concat();
-    // The fixed scenarios count for a row only with their own numbers.
-    let own = Vec::from_iter(
-        rows.iter()
-            .filter(|_| registry.deployment().is_empty())
-            .flat_map(|row| locklab_comparison::fixed::scenario_names(*row)),
-    );
-    let (mut scenarios, mut calls) = named::scenarios(&[], registry)?;
-    scenarios.retain(|scenario| scenario.name == COST || own.contains(&scenario.name));
-    let scenarios = deployment::put_into(scenarios, registry, &mut calls)?;
-    let seeds = match library::any_in(registry) {
-        true => Seeds::all(1, library::DEFAULT_SEEDS),
-        false => Seeds::while_in_doubt(1),
-    };
-    let suite = Suite::new(registry, &scenarios, 1..1 + seeds.count).while_in_doubt(seeds.at_least);
-    let found = suite.with_witnesses().run(&|_| {}, &AtomicBool::new(false));
-    let context = ReportContext { registry, scenarios: &scenarios, seeds, calls: &calls };
-    let report = Report { limits: limits(registry), ..Report::of(&found, &context) };
-    let plan = Plan { report: &report, registry, rows, required: &[], quiet };
-    let report = Report { searches: Some(plan.run(false, &AtomicBool::new(false))?), ..report };
-    Ok(Answer::of(&report, registry.names()[0], question))
+    let mut rows = vec![Question::NoFault, Question::HolderPauses, question];
+    // A product's known limits depend on its pause limit.
+    rows.retain(|row| *row != Question::HolderPauses || !library::any_in(registry) || *row == question);
+    rows.sort();
+    rows.dedup();
+    let (seeds, calls) = (Seeds::while_in_doubt(1), ReplayCommands::default());
+    let plan = Plan { seeds, shard: None, calls, registry, rows: &rows, required: &[], quiet };
+    let searches = plan.search_rows(&AtomicBool::new(false));
+    Ok(Answer::searched(&searches, registry.names()[0], question).expect("its row was searched"))
 }

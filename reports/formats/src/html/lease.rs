@@ -1,9 +1,9 @@
 //! The lease trade-off page, with two bars per lease duration.
 
-use super::envelope::bar;
+use super::bar::bar;
 use crate::advice::wording::DELAYED_WRITES;
-use crate::envelope::LeaseReport;
-use locklab_limits::envelope::{LeaseRow, LeaseTime};
+use crate::leases::LeaseReport;
+use locklab_limits::advice::{LeaseRow, LeaseTime};
 use locklab_limits::wording::exact_duration;
 use locklab_text::visible::visible_record;
 use maud::{Markup, html};
@@ -31,7 +31,7 @@ pub fn leases(report: &LeaseReport) -> String {
 fn lock(report: &LeaseReport, rows: &[LeaseRow]) -> Markup {
     let drawn = |label: &str, time: LeaseTime| {
         let words = time.words();
-        let share = time.millis().map(|time| super::envelope::share(time, report.longest()));
+        let share = time.millis().map(|time| super::bar::share(time, report.longest()));
         html! { td { (bar(share, None, &format!("{label}: {words}"))) p { (words) } } }
     };
     html! {
@@ -39,7 +39,7 @@ fn lock(report: &LeaseReport, rows: &[LeaseRow]) -> Markup {
         @if let Some(answer) = report.answer(rows) { p class="banner notable" { (answer) } }
         p class="small dim" { (DELAYED_WRITES) }
         div class="scroll" tabindex="0" role="region" aria-label=(format!("Leases of {}", rows[0].protocol)) {
-            table class="envelope" {
+            table class="bars" {
                 thead { tr {
                     th scope="col" { "Lease" }
                     th scope="col" { "Tolerated pause" }

@@ -160,7 +160,7 @@ impl<'a> Seen<'a> {
         let said = |nanos: u64| span(Duration::from_nanos(nanos));
         let is_limited = self.limit("mutual-exclusion", "client-pause-at-most").is_some();
         let hint =
-            if is_limited { " `locklab envelope` finds the longest safe pause." } else { "" };
+            if is_limited { " `locklab lease` finds the longest safe pause." } else { "" };
         let (tone, text, scenarios) = match (survived, fatal) {
             (None, None) => return None,
             (Some((_, long, at)), None) => {

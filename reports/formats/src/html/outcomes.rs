@@ -1,7 +1,8 @@
 //! The first section of a report: the table of outcomes, in which each result opens its run.
 
-use super::{address, limits, prose, sweep};
-use crate::outcomes::{Answer, Example, OutcomeTable, TITLE, Word, elections};
+use super::bar::{bar, share};
+use super::{address, prose, sweep};
+use crate::outcomes::{Block, Example, OutcomeTable, TITLE, Word, elections};
 use crate::report::Report;
 use locklab_text::terminal::TextStyle;
 use maud::{Markup, html};
@@ -16,20 +17,10 @@ pub(super) fn section(table: &OutcomeTable<'_>) -> Markup {
             div class="scroll" tabindex="0" role="region" aria-label="Outcomes" {
                 table class="outcomes" {
                     thead { tr { td {} @for lock in table.locks() { th scope="col" { (lock.name) } } } }
-                    tbody {
-                        @for row in &table.rows { tr {
-                            th scope="row" { (row.question.name().replace('-', " ")) " " small { (row.size) } }
-                            @for (lock, answer) in table.locks().iter().zip(&row.answers) {
-                                td { (cell(table, &lock.name, answer)) }
-                            }
-                        } }
-                        @for (label, costs) in table.costs() {
-                            tr { th scope="row" { (label) } @for cost in costs { td { (cost) } } }
-                        }
-                    }
+                    @for block in table.blocks() { (chart(table, &block)) }
                 }
             }
-            ul { @for sentence in table.differences() { li { (sentence) } } }
+            ul { @for sentence in table.lessons() { li { (prose(&sentence)) } } }
             @for note in table.shortcuts() { p { (prose(&note)) } }
             p class="dim" { "Select a result to see the run behind it. " (table.legend()) }
             @for lock in table.locks() { p class="small dim" { b { (lock.name) } ": " (prose(&lock.about)) } }
@@ -47,28 +38,40 @@ pub(super) fn elections(report: &Report) -> Markup {
     }
 }
 
-fn cell(table: &OutcomeTable<'_>, lock: &str, answer: &Answer) -> Markup {
+/// Renders a block. Its times are bars on one scale.
+fn chart(table: &OutcomeTable<'_>, block: &Block) -> Markup {
+    let words = block.lines.iter().flat_map(|line| &line.words);
+    let longest = words.filter_map(|word| word.millis).max().unwrap_or(1);
     html! {
-        @for (index, word) in answer.safety().into_iter().enumerate() {
-            @if index > 0 { "\u{a0}/ " }
-            (result(table, lock, word))
+        tbody {
+            tr { th scope="rowgroup" colspan=(table.locks().len() + 1) { (block.title) } }
+            @for line in &block.lines { tr {
+                th scope="row" { (line.label.replace('-', " ")) }
+                @for (lock, word) in table.locks().iter().zip(&line.words) { td {
+                    (result(table, &lock.name, word))
+                    @if let Some(millis) = word.millis { (bar(Some(share(millis, longest)), None, &word.text)) }
+                } }
+            } }
         }
-        small { (result(table, lock, answer.service())) }
     }
 }
 
-fn result(table: &OutcomeTable<'_>, lock: &str, word: Word) -> Markup {
+fn result(table: &OutcomeTable<'_>, lock: &str, word: &Word) -> Markup {
     let class = match word.style {
         TextStyle::Good => "good",
         TextStyle::Bad => "bad",
         TextStyle::Notable => "notable",
-        _ => "dim",
+        TextStyle::Dim => "dim",
+        _ => "plain",
     };
-    let link = word.example.map(|example| match example {
-        Example::Run(run) => {
-            address(&["run", lock, table.scenario_name(&run), &run.seed.to_string()])
+    match &word.example {
+        Some(Example::Run(run)) => {
+            let link = address(&["run", lock, table.scenario_name(run), &run.seed.to_string()]);
+            html! { a class=(class) href=(link) { (word.text) } }
         }
-        Example::Known(_) => format!("#{}", limits::anchor(lock)),
-    });
-    html! { a class=(class) href=[link] { (word.text) } }
+        Some(Example::Known(run)) => html! {
+            details class=(class) { summary { (word.text) } (run.description) ": " code { (run.replay) } }
+        },
+        None => html! { span class=(class) { (word.text) } },
+    }
 }

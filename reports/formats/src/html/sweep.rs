@@ -1,10 +1,9 @@
 //! The charts of a sweep: three bars for each value, on scales that all locks share.
 
-use super::envelope::{bar, share};
-use super::prose;
+use super::bar::{bar, share};
 use crate::outcomes::{Answer, OutcomeTable, Safety, Sweep, latency};
 use locklab_limits::advice::Column;
-use locklab_limits::envelope::LeaseTime;
+use locklab_limits::advice::LeaseTime;
 use locklab_scenarios::questions::Question;
 use maud::{Markup, html};
 
@@ -24,13 +23,12 @@ pub(super) fn charts(table: &OutcomeTable<'_>, sweep: &Sweep) -> Markup {
         latency_us: names.filter_map(|lock| table.latency_us(lock)).max().unwrap_or(1),
     };
     html! {
-        p { (prose(&table.bounds())) " The mark shows the longest pause. A value is shaded if that pause is unsafe without fencing, or if the job does not finish." }
+        p { "The mark shows the pause that you expect (" code { "--pause" } "). A value is shaded if that pause is unsafe without fencing, or if the job does not finish." }
         @for (lock, series) in table.series(sweep) {
             h2 { (lock) }
             div class="scroll" tabindex="0" role="region" aria-label=(format!("{lock} by {}", sweep.key)) {
                 (chart(&series, sweep, &scale))
             }
-            p class="small dim" { (series.constants().join(" ")) }
         }
     }
 }
@@ -39,7 +37,7 @@ fn chart(series: &OutcomeTable<'_>, sweep: &Sweep, scale: &Scale) -> Markup {
     let pauses = series.rows.iter().filter(|row| row.question == Question::HolderPauses);
     let locks = series.locks().iter().zip(pauses.flat_map(|row| &row.answers));
     html! {
-        table class="envelope sweep" {
+        table class="bars sweep" {
             thead { tr {
                 @for heading in [&sweep.key, "Tolerated pause", "Takeover after a crash", "Uncontended latency"] {
                     th scope="col" { (heading) }
@@ -70,13 +68,14 @@ fn row(
         let endless = (time == LeaseTime::ForEver).then_some(scale.time_ms);
         time.millis().or(endless).map(|time| share(time, scale.time_ms))
     };
-    let fails = matches!(pause.unfenced, Safety::Unsafe(..) | Safety::NoWork(_));
-    let verdict = if fails { format!(" ({})", pause.unfenced.words()) } else { String::new() };
+    let fails = !column.tolerates_pauses() && !matches!(pause.unfenced, Safety::NotTested);
+    let is_futile = column.job.as_ref().is_some_and(|job| job.outcome.is_futile());
+    let verdict = if is_futile { " (no work done)" } else if fails { " (too short)" } else { "" };
     let mark = Some(share(column.max_pause_ms, scale.time_ms));
     html! {
         tr class=[fails.then_some("shaded")] {
             th scope="row" { (value) }
-            (cell("tolerated pause", length(column.tolerated_pause), mark, column.tolerated_pause.words() + &verdict))
+            (cell("tolerated pause", length(column.tolerated_pause), mark, column.tolerated_pause.words() + verdict))
             (cell("takeover", length(column.takeover), None, column.takeover.words()))
             (cell("latency", latency_us.map(|it| share(it, scale.latency_us)), None, latency_us.map_or("not granted".to_owned(), latency)))
         }

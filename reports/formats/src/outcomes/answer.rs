@@ -1,20 +1,18 @@
-//! One cell of the table: each of its words, with the evidence that it needs.
+//! The four results of one lock for one kind of fault, with the evidence that each needs.
 
-use super::{KNOWN_MARK, SAFE_RUNS, known};
+use super::{Searches, stored};
 use crate::report::Report;
-use locklab_limits::advice::Counterexample;
-use locklab_limits::wording::duration;
+use locklab_limits::advice::{Column, Counterexample, KnownLimit};
 use locklab_scenarios::questions::{
-    Evidence, Harm, Question, RunId, STALL_MS, SafetyEvidence, Stall, Worst,
+    Evidence, Harm, Limit, Question, RunId, SafetyEvidence, Stall, Survival, Worst,
 };
-use locklab_text::terminal::TextStyle;
 
 /// What happens to the protected data.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Safety {
-    /// This harm occurs.
-    Unsafe(Harm, Example),
-    /// The lock promises safety under the row's faults, and enough runs exercised it, such as this.
+    /// This harm occurs. The reports of earlier releases do not say how much of the fault it needs.
+    Unsafe(Harm, Example, Option<Limit>),
+    /// The lock promises safety under the row's faults, and runs such as this exercised it.
     Safe(RunId),
     /// No run had a violation, but the promise or the runs are lacking.
     NoneFound(Option<RunId>),
@@ -31,115 +29,108 @@ pub enum Safety {
 /// What shows a result.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Example {
-    /// A run within the bounds of the row.
+    /// A run of the simulation.
     Run(RunId),
-    /// A violation from the search for limits, or of the real product.
+    /// A violation of the real product.
     Known(Counterexample),
 }
 
 /// The results of one lock for one question.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Answer {
+    /// The kind of fault.
+    pub question: Question,
     /// The result if the storage ignores tokens.
     pub unfenced: Safety,
     /// The result if the storage checks them on reads and writes.
     pub fenced: Safety,
-    /// The result for waiting clients, if it was measured.
+    /// How much of the fault a working holder survives, if it was measured.
+    pub survival: Option<Survival>,
+    /// The longest wait, if it was measured.
     pub stall: Option<Worst<Stall>>,
-    /// True if there were enough runs to claim that the lock does not stop granting.
-    pub(super) is_thorough: bool,
-}
-
-/// One result in a cell.
-pub(crate) struct Word {
-    pub(crate) text: String,
-    pub(crate) style: TextStyle,
-    pub(crate) example: Option<Example>,
+    /// The median wait.
+    pub typical_stall: Option<Stall>,
+    /// True if other clients are served during the longest wait.
+    pub starves: bool,
+    /// The largest size that was tried.
+    pub reach: Option<u64>,
 }
 
 impl Answer {
     /// Answers a question from everything that a report knows about this lock.
     pub fn of(report: &Report, lock: &str, row: Question) -> Self {
-        let searches = report.searches.as_ref();
-        let column = searches.and_then(|searches| searches.columns.get(lock));
-        let alone = |row| {
-            let mut answer = match searches.and_then(|searches| searches.evidence(lock, row)) {
-                Some(evidence) => Self::searched(evidence),
-                None => known::without_search(report, lock, row),
-            };
-            known::add_violations(report, lock, column, row, &mut answer);
-            answer
-        };
-        let mut answer = alone(row);
-        if answer.unfenced == Safety::NotTested {
-            return answer;
+        let searched = report.searches.as_ref().and_then(|it| Self::searched(it, lock, row));
+        match searched {
+            Some(answer) if answer.reach.is_some() => answer,
+            earlier => stored::answer(report, lock, row, earlier),
         }
-        // A partition accompanies a fault only to expose it, and there is nothing to expose here.
-        let is_unaffected = matches!(answer.unfenced, Safety::NotAffected(_));
-        let included = if is_unaffected { &[Question::NoFault] } else { row.includes() };
-        for other in included.iter().copied().map(alone) {
-            answer.unfenced.worsen(other.unfenced);
-            answer.fenced.worsen(other.fenced);
-            if answer.stall.is_some() {
-                Worst::keep(&mut answer.stall, other.stall);
-            }
-        }
-        if let Some(job) = column.and_then(|it| it.job.as_ref()).filter(|it| it.outcome.is_futile())
-        {
-            answer.without_work(&job.run);
-        }
-        answer
     }
 
-    /// Withdraws the favourable results, which rest on jobs that are shorter than the user's.
-    fn without_work(&mut self, run: &RunId) {
-        self.stall = None;
+    /// Answers a question from the searches alone; `None` if they lack its row.
+    pub fn searched(searches: &Searches, lock: &str, row: Question) -> Option<Self> {
+        let evidence = searches.evidence(lock, row)?;
+        let safety = |safety| Safety::of(evidence, safety);
+        let mut answer = Self {
+            question: row,
+            unfenced: safety(&evidence.unfenced),
+            fenced: evidence.fenced.as_ref().map_or(Safety::NoTokens, safety),
+            survival: evidence.survival.clone(),
+            stall: evidence.stall.clone(),
+            typical_stall: evidence.typical_stall,
+            starves: evidence.starves,
+            reach: evidence.reach,
+        };
+        if let Some(column) = searches.columns.get(lock) {
+            let calm = searches.evidence(lock, Question::NoFault);
+            if let Some(calm) = calm.filter(|_| row != Question::NoFault && column.shortened_job_ms.is_none()) {
+                answer.add_harms_without_fault(calm);
+            }
+            answer.add_column(column);
+        }
+        Some(answer)
+    }
+
+    /// A harm that needs no fault occurs with any.
+    fn add_harms_without_fault(&mut self, calm: &Evidence) {
+        let all = [(&mut self.unfenced, Some(&calm.unfenced)), (&mut self.fenced, calm.fenced.as_ref())];
+        for (own, calm) in all {
+            if let Some(SafetyEvidence { harm: Some(harm), limit, .. }) = calm.cloned() {
+                let limit = limit.map(|limit| Limit { tolerated: 0, breaks_at: 0, ..limit });
+                *own = Safety::Unsafe(harm.result, Example::Run(harm.run), limit);
+            }
+        }
+    }
+
+    fn add_column(&mut self, column: &Column) {
+        for KnownLimit { tolerated_ms, run, .. } in column.known.iter().filter(|it| it.row == self.question) {
+            let is_lower = |own: &Limit| *tolerated_ms < own.tolerated || !own.companions.is_empty();
+            if self.unfenced.limit().is_none_or(is_lower) {
+                let (tolerated, faults) = (*tolerated_ms, run.description.clone());
+                let limit = Limit { tolerated, breaks_at: tolerated, companions: Vec::new(), is_race: false, faults };
+                self.unfenced = Safety::Unsafe(Harm::TwoHolders, Example::Known(run.clone()), Some(limit));
+            }
+        }
+        // A real library can take longer than its profile.
+        if let (Question::HolderCrashes, Some(stall), Some(takeover)) =
+            (self.question, &mut self.stall, column.takeover.millis())
+        {
+            stall.result = stall.result.max(Stall::Millis(takeover));
+        }
+        // The favourable results rest on jobs that are shorter than the user's.
+        let Some(job) = column.job.as_ref().filter(|it| it.outcome.is_futile()) else { return };
+        self.survival.take_if(|_| self.question != Question::NoFault);
         for safety in [&mut self.unfenced, &mut self.fenced] {
             if matches!(safety, Safety::Safe(_) | Safety::NoneFound(_) | Safety::NotAffected(_)) {
-                *safety = Safety::NoWork(run.clone());
+                *safety = Safety::NoWork(job.run.clone());
             }
         }
-    }
-
-    fn searched(evidence: &Evidence) -> Self {
-        let safety = |safety| Safety::of(evidence, safety);
-        let unfenced = safety(&evidence.unfenced);
-        Self {
-            fenced: evidence.fenced.as_ref().map_or(Safety::NoTokens, safety),
-            stall: evidence.stall.clone().filter(|_| unfenced != Safety::NotTested),
-            is_thorough: evidence.injectable && evidence.affected_runs >= SAFE_RUNS,
-            unfenced,
-        }
-    }
-
-    /// The results without and with fencing, or one if fencing is beside the point.
-    pub(crate) fn safety(&self) -> Vec<Word> {
-        let is_moot =
-            matches!(self.unfenced, Safety::NotAffected(_) | Safety::NoWork(_) | Safety::NotTested);
-        let fenced = (!is_moot || self.fenced.harm().is_some()).then_some(&self.fenced);
-        [&self.unfenced].into_iter().chain(fenced).map(Safety::word).collect()
-    }
-
-    /// The result for waiting clients. Its text is empty if nothing is known.
-    pub(crate) fn service(&self) -> Word {
-        let stall = self.stall.as_ref().map(|stall| stall.result);
-        let text = match stall {
-            None => String::new(),
-            Some(Stall::Millis(..STALL_MS)) => "keeps granting".to_owned(),
-            Some(Stall::Millis(millis)) => {
-                format!("stalls for {}", duration(millis.saturating_add(500) / 1000 * 1000))
-            }
-            Some(Stall::Endless) => "stops granting".to_owned(),
-        };
-        let style = if stall == Some(Stall::Endless) { TextStyle::Notable } else { TextStyle::Dim };
-        Word { text, style, example: self.stall.clone().map(|stall| Example::Run(stall.run)) }
     }
 }
 
 impl Safety {
     fn of(evidence: &Evidence, safety: &SafetyEvidence) -> Self {
         if let Some(Worst { result, run }) = safety.harm.clone() {
-            return Self::Unsafe(result, Example::Run(run));
+            return Self::Unsafe(result, Example::Run(run), safety.limit.clone());
         }
         if !evidence.injectable || evidence.inconclusive_runs >= evidence.runs {
             return Self::NotTested;
@@ -148,59 +139,42 @@ impl Safety {
         if evidence.affected_runs == 0 {
             // Any other fault that has no effect has missed its target.
             let is_on_clocks = matches!(evidence.row, Question::ClockJumps | Question::ClocksDrift);
-            let is_immune = is_on_clocks && is_conclusive && evidence.runs >= SAFE_RUNS;
-            let run = evidence.unaffected.clone().filter(|_| is_immune);
+            let run = evidence.unaffected.clone().filter(|_| is_on_clocks && is_conclusive);
             return run.map_or(Self::NotTested, Self::NotAffected);
         }
-        let is_safe =
-            is_conclusive && !safety.exceeds_promises && safety.exercised_runs >= SAFE_RUNS;
         match safety.example.clone() {
-            Some(run) if is_safe => Self::Safe(run),
+            Some(run) if is_conclusive && !safety.exceeds_promises => Self::Safe(run),
             run => Self::NoneFound(run),
-        }
-    }
-
-    /// Takes another result into account that also applies.
-    pub(super) fn worsen(&mut self, other: Self) {
-        // Of two equal harms, the one within the row's bounds says more.
-        let rank = |it: &Self| (it.harm(), matches!(it, Self::Unsafe(_, Example::Run(_))));
-        match (&*self, &other) {
-            (Self::NoTokens, _) => {}
-            (Self::Safe(run), Self::NoneFound(_) | Self::NotTested) => {
-                *self = Self::NoneFound(Some(run.clone()))
-            }
-            _ if rank(&other) > rank(self) => *self = other,
-            _ => {}
         }
     }
 
     /// Returns the harm, if there is one.
     pub fn harm(&self) -> Option<Harm> {
-        if let Self::Unsafe(harm, _) = self { Some(*harm) } else { None }
+        if let Self::Unsafe(harm, ..) = self { Some(*harm) } else { None }
     }
 
-    /// Returns true for a violation that the search of its row did not find.
-    pub(super) fn is_marked(&self) -> bool {
-        matches!(self, Self::Unsafe(_, Example::Known(_)))
+    /// Returns how much of the fault its harm needs.
+    pub fn limit(&self) -> Option<&Limit> {
+        if let Self::Unsafe(.., limit) = self { limit.as_ref() } else { None }
     }
 
     /// Returns what shows it.
     pub fn example(&self) -> Option<Example> {
         match self.clone() {
-            Self::Unsafe(_, example) => Some(example),
+            Self::Unsafe(_, example, _) => Some(example),
             Self::Safe(run) | Self::NotAffected(run) | Self::NoWork(run) => Some(Example::Run(run)),
             Self::NoneFound(run) => run.map(Example::Run),
             Self::NoTokens | Self::NotTested => None,
         }
     }
 
-    /// Its text in a cell.
+    /// Its kind in a few words.
     pub fn words(&self) -> &'static str {
         match self {
-            Self::Unsafe(Harm::LostUpdate, _) => "lost update",
-            Self::Unsafe(Harm::TwoHolders, _) => "two holders",
-            Self::Unsafe(Harm::BadTokens, _) => "bad tokens",
-            Self::Unsafe(Harm::LockedOut, _) => "locked out",
+            Self::Unsafe(Harm::LostUpdate, ..) => "lost update",
+            Self::Unsafe(Harm::TwoHolders, ..) => "two holders",
+            Self::Unsafe(Harm::BadTokens, ..) => "bad tokens",
+            Self::Unsafe(Harm::LockedOut, ..) => "locked out",
             Self::Safe(_) => "safe",
             Self::NoneFound(_) => "none found",
             Self::NotAffected(_) => "not affected",
@@ -208,32 +182,5 @@ impl Safety {
             Self::NoTokens => "no tokens",
             Self::NotTested => "not tested",
         }
-    }
-
-    /// Explains its text, unless that speaks for itself.
-    pub(super) fn meaning(&self) -> Option<&'static str> {
-        Some(match self {
-            Self::Safe(_) => "the lock promises it, and a search found no violation",
-            Self::NoneFound(_) => {
-                "no run had a violation, but the lock promises nothing here or too few runs tested it"
-            }
-            Self::Unsafe(Harm::BadTokens, _) => "tokens repeat or decrease",
-            Self::Unsafe(Harm::LockedOut, _) => "the storage rejects the rightful holder",
-            Self::NotAffected(_) => "the fault adds nothing to the other rows",
-            Self::NoWork(_) => "no run had a violation, but your job never finishes",
-            Self::NotTested => "the fault could not be injected, or no run was conclusive",
-            _ => return None,
-        })
-    }
-
-    pub(super) fn word(&self) -> Word {
-        let style = match self {
-            Self::Safe(_) | Self::NotAffected(_) => TextStyle::Good,
-            Self::Unsafe(..) => TextStyle::Bad,
-            Self::NoWork(_) => TextStyle::Notable,
-            _ => TextStyle::Dim,
-        };
-        let mark = if self.is_marked() { KNOWN_MARK } else { "" };
-        Word { text: format!("{}{mark}", self.words()), style, example: self.example() }
     }
 }

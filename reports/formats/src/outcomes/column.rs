@@ -1,9 +1,8 @@
 //! What a table knows about a lock besides its rows, and the sentences that report it.
 
 use super::OutcomeTable;
-use locklab_limits::advice::Column;
+use locklab_limits::advice::{Column, JobOutcome};
 use locklab_limits::wording::{duration, exact_duration, list};
-use locklab_scenarios::questions::{JobOutcome, Question};
 
 /// The time from a release to the next grant that deserves a warning.
 const SLOW_HANDOVER_MS: u64 = 5_000;
@@ -16,7 +15,7 @@ fn misfit(column: &Column, lock: &str) -> Option<String> {
             let wait =
                 duration(trial.handover_ms.filter(|wait| *wait >= SLOW_HANDOVER_MS)? / 1000 * 1000);
             return Some(format!(
-                "Even without a fault, {lock} can take {wait} or more to pass on a released lock. Its stalls are in addition to that."
+                "Even without a fault, {lock} can take {wait} or more to pass on a released lock."
             ));
         }
         JobOutcome::NeverStarts => {
@@ -48,33 +47,10 @@ impl OutcomeTable<'_> {
         self.locks().iter().filter_map(|it| Some((it.name.as_str(), self.column(&it.name)?)))
     }
 
-    /// Returns true if the limits add something to the rows.
-    pub(super) fn shows_limits(&self) -> bool {
-        self.columns().any(|(_, column)| column.configured || column.tolerates_pauses())
-    }
-
     /// Returns the sentences that a reader needs before the table.
     pub(crate) fn warnings(&self) -> Vec<String> {
         let misfits = self.columns().filter_map(|(lock, column)| misfit(column, lock));
         misfits.chain(self.columns().flat_map(|(_, column)| column.warnings.clone())).collect()
-    }
-
-    /// Names the locks that tolerate the pauses of the table, and warns of longer ones.
-    pub(super) fn harmless_pauses(&self) -> Option<String> {
-        let limited = self.columns().filter(|(_, it)| it.tolerates_pauses() && it.beyond.is_some());
-        let row = self.rows.iter().find(|row| row.question == Question::HolderPauses)?;
-        let is_unharmed = |name: &&str| {
-            let mut cells = self.locks().iter().zip(&row.answers);
-            cells.any(|(lock, answer)| lock.name == *name && answer.unfenced.harm().is_none())
-        };
-        let names = Vec::from_iter(limited.map(|(name, _)| name).filter(is_unharmed));
-        (!names.is_empty()).then(|| {
-            format!(
-                "These pauses are harmless to {}. Beyond the tolerated pause, a pause or a delayed \
-                 write is unsafe without fencing.",
-                list(names)
-            )
-        })
     }
 
     /// Says what was left out or shortened to save time.
@@ -82,13 +58,9 @@ impl OutcomeTable<'_> {
         let Some(searches) = self.searches else { return Vec::new() };
         let mut notes = searches.shortcuts.clone();
         for (lock, column) in self.columns() {
-            if let Some(job) = column.job.as_ref().filter(|it| it.stated_ms > Some(it.simulated_ms))
-            {
-                let job = duration(job.simulated_ms);
-                notes.push(format!(
-                    "The jobs of {lock} were shortened to {job}, which outlasts all its timeouts."
-                ));
-            }
+            notes.extend(column.shortened_job_ms.map(|job| {
+                format!("The faults of {lock} meet jobs of up to {}; pass yours with `--hold`.", duration(job))
+            }));
             let cells = searches.evidence.iter().filter(|it| it.protocol == lock && it.shortened);
             let rows = match Vec::from_iter(cells.map(|it| it.row.name())) {
                 rows if rows.is_empty() => continue,
@@ -96,7 +68,7 @@ impl OutcomeTable<'_> {
                 rows => list(rows),
             };
             notes.push(format!(
-                "The search of {lock} was shortened in {rows}, because its runs are long; `--seeds 100` searches five times as much."
+                "The search of {lock} left out some timings in {rows}, because its runs are long."
             ));
         }
         notes

@@ -3,9 +3,8 @@
 use super::{Election, Sweep};
 use crate::report::{Report, ReportCell, ReportFailure, ReportMeasures, ReportScenario};
 use locklab_comparison::costs::Costs;
-use locklab_limits::advice::Column;
-use locklab_limits::envelope::LeaseTime;
-use locklab_scenarios::questions::{Evidence, JobOutcome, Question, RunId};
+use locklab_limits::advice::{Column, LeaseTime};
+use locklab_scenarios::questions::{Evidence, Question, RunId, Stall};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Searches {
-    /// The bound of each row's fault, as in "up to 15 s"; empty if there is no table.
+    /// In the reports of earlier releases, the bound of each row's fault, as in "up to 15 s".
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(with = "BTreeMap<String, String>")]
     pub bounds: BTreeMap<Question, String>,
     /// The costs of each lock.
@@ -23,14 +23,17 @@ pub struct Searches {
     pub columns: BTreeMap<String, Column>,
     /// The user's deployment in a phrase; `null` for the default.
     pub deployment: Option<String>,
+    /// The longest pause that the user expects, in milliseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stated_pause_ms: Option<u64>,
     /// What varies between the columns; `null` without `--vary`.
     pub sweep: Option<Sweep>,
     /// Sentences on what was left out to save time.
     pub shortcuts: Vec<String>,
     /// The results of the scenarios that were named, and that elect a leader.
     pub elections: Vec<Election>,
-    /// One entry for each lock and row. A cell of the table can be worse, because it also counts
-    /// the rows that its row includes, the limits and the scenarios of the report.
+    /// One entry for each lock and row. A product's cell can be worse, because it also counts the
+    /// known limits of its column.
     pub evidence: Vec<Evidence>,
     /// The runs behind the evidence.
     pub witnesses: Vec<Witness>,
@@ -87,11 +90,7 @@ impl Searches {
     /// The runs behind the evidence, each with its lock.
     pub fn witness_runs(&self) -> BTreeSet<(&str, &RunId)> {
         let all = self.evidence.iter();
-        let runs = all.flat_map(|it| it.witnesses().map(|run| (it.protocol.as_str(), run)));
-        let jobs =
-            self.columns.iter().filter_map(|(lock, it)| Some((lock.as_str(), it.job.as_ref()?)));
-        let failed = jobs.filter(|(_, job)| job.outcome != JobOutcome::Finishes);
-        runs.chain(failed.map(|(lock, job)| (lock, &job.run))).collect()
+        all.flat_map(|it| it.witnesses().map(|run| (it.protocol.as_str(), run))).collect()
     }
 
     /// The first run that violates each promise, with its lock.
@@ -105,21 +104,22 @@ impl Searches {
         first.into_iter().map(|((lock, _), run)| (lock, run)).collect()
     }
 
-    /// Withdraws each pause limit within which a search found a harm.
-    fn withdraw_refuted_limits(&mut self) {
-        let pauses = self.evidence.iter().filter(|it| it.row == Question::HolderPauses);
-        for evidence in pauses.filter(|it| it.unfenced.harm.is_some()) {
-            if let Some(column) =
-                self.columns.get_mut(&evidence.protocol).filter(|it| it.tolerates_pauses())
-            {
-                column.tolerated_pause = LeaseTime::NotTested;
-                column.beyond = None;
+    /// Takes the worse of the two limits that each shard has in a lock's column.
+    fn add_columns(&mut self, later: BTreeMap<String, Column>) {
+        let time = |it: LeaseTime| it.millis().map_or(Stall::Endless, Stall::Millis);
+        for (known, later) in self.columns.values_mut().zip(later.into_values()) {
+            if later.takeover != LeaseTime::NotTested && time(later.takeover) > time(known.takeover) {
+                known.takeover = later.takeover;
+            }
+            if time(later.tolerated_pause) < time(known.tolerated_pause) {
+                (known.tolerated_pause, known.beyond) = (later.tolerated_pause, later.beyond);
             }
         }
     }
 
     /// Adds the searches of a later shard, and drops the runs that no longer show anything.
     pub(crate) fn add(mut self, later: Self) -> Self {
+        self.add_columns(later.columns);
         let pairs = self.evidence.into_iter().zip(later.evidence);
         self.evidence = pairs.map(|(known, more)| known.and(more)).collect();
         for (known, more) in self.elections.iter_mut().zip(later.elections) {
@@ -140,7 +140,6 @@ impl Report {
     /// Adds the searches. Unless the report is a shard, it gains the runs that violate a promise.
     #[must_use]
     pub fn with_searches(mut self, mut searches: Option<Searches>) -> Self {
-        searches.iter_mut().for_each(Searches::withdraw_refuted_limits);
         let complete = searches.as_mut().filter(|_| self.shard.is_none());
         for violation in complete.into_iter().flat_map(|it| it.violations.drain(..)) {
             let ReportFailure { protocol, scenario, .. } = &violation.witness.run;

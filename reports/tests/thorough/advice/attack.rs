@@ -10,7 +10,6 @@ use locklab_limits::advice::{
     Candidate, Choice, Counterexample, FaultOutcome, LockLimits, Requirements, Safety, TokenKind,
     WorkloadKind, compared_locks,
 };
-use locklab_limits::limits::Trial;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::RegisteredLock;
 use locklab_scenarios::scenario::{Overrides, Scenario};
@@ -237,11 +236,10 @@ fn run_case(case: u64) -> Result<(bool, usize), String> {
     }
     let is_simulated = |run: &&Counterexample| run.replay.contains(" --protocol ");
     if let Some(run) = limits.pause.counterexample().filter(is_simulated) {
-        let scenario = Trial::find(&run.scenario).expect("it names a trial").scenario();
-        let lock = program::locks().build(&limits.lock, &scenario).expect("a known lock");
-        let verdicts = lock.run(&scenario, 1, Recording::Nothing).verdicts;
-        let watched = [Guarantee::MutualExclusion, Guarantee::NoLostUpdate];
-        if !watched.iter().any(|guarantee| verdicts[guarantee].is_broken()) {
+        let command = run.replay.split_once(" -- ").map_or(&*run.replay, |(_, command)| command);
+        let words = Vec::from_iter(command.split(' ').skip_while(|word| *word != "run"));
+        let story = crate::program::stdout(&crate::program::locklab(&words));
+        if !["mutual-exclusion violated", "no-lost-update violated"].iter().any(|it| story.contains(it)) {
             return Err(context(format!("{} has no violation", run.replay)));
         }
     }

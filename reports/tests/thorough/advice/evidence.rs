@@ -66,8 +66,10 @@ fn no_limit_is_longer_than_a_measured_violation() {
             }
             assert_eq!(cell["verdict"], "unsafe", "{context}");
             if cell["only_if_long"] == true {
-                let run = cell["run"]["scenario"].as_str().and_then(Trial::find);
-                assert!(run.is_some_and(|run| run.size().as_millis() <= size.into()), "{context}");
+                let stored = cell["run"]["scenario"].as_str().and_then(Trial::find);
+                let stored = stored.map(|run| run.size().as_millis() as u64);
+                let shortest = cell["run"]["tolerated_ms"].as_u64().or(stored);
+                assert!(shortest.is_some_and(|it| it <= size), "{context}");
                 let reason = found["reason"].as_str().expect("text");
                 let quoted = reason
                     .split_once(&format!("a {fault} of"))
@@ -106,7 +108,6 @@ fn a_limit_names_its_version() {
     for command in [
         "about redis-py",
         "lease redis-py --leases 10s",
-        "envelope redis-py --over partition --guarantee mutual-exclusion --seeds 1",
         "choose --impact waste --have redis-py",
         "choose --impact waste --have redis-py --lease 11s",
     ] {
@@ -162,11 +163,9 @@ fn a_brief_partition_is_not_harmless_if_the_job_nearly_fills_the_lease() {
 }
 
 #[test]
-fn lease_and_envelope_name_the_source_of_a_limit_that_is_not_simulated() {
+fn lease_and_compare_name_the_source_of_a_limit_that_is_not_simulated() {
     assert_prints("lease consul --leases 60s", 0, &["60 s 15 s", "not simulated: by its design"]);
-    let options = "--over partition --guarantee mutual-exclusion --lease 60s --seeds 1";
-    let phrases = ["partition limit is not simulated: by its design"];
-    assert_prints(&format!("envelope etcd-mutex {options}"), 0, &phrases);
+    assert_prints("run holder-partitioned etcd-mutex", 0, &["does not show this result, but by its design"]);
 }
 
 #[test]

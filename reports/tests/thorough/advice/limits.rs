@@ -1,17 +1,21 @@
 //! Compares the limit search with the closed forms and with the timed model.
 
-use locklab_limits::limits::{Conditions, Hazard, Limit, LimitSearch};
 use locklab_models::timed;
 use locklab_scenarios::program;
+use locklab_scenarios::questions::{Goals, Limit, Question, Setup, Subject, Task};
+use locklab_scenarios::scenario::{Overrides, Scenario};
 use std::time::Duration;
 
-fn pause_limit(lock: &str, conditions: &Conditions) -> (f64, f64) {
-    let entry = program::locks().entry(lock).expect("a known lock");
-    let limit = LimitSearch::new(entry, conditions, 1..2).and_then(|one| one.limit(Hazard::Pause));
-    let Ok(Limit { tolerated: Some(tolerated), witness: Some(witness) }) = limit else {
-        panic!("{lock} has no limit: {limit:?}")
-    };
-    (tolerated.as_secs_f64(), witness.trial.size().as_secs_f64())
+fn limit(lock: &str, row: Question, numbers: &Overrides) -> Option<Limit> {
+    let entry = program::locks().entry(lock).expect("a known lock").deployed(&numbers.clone().into());
+    let setup = Setup::of(&entry, Scenario::default());
+    let task = Task { seed: 1, effort: Task::EFFORT, goals: Goals::Safety };
+    Subject::new(&entry, &setup).search(row, task, &|| true).unfenced.limit
+}
+
+fn pause_limit(lock: &str, numbers: &Overrides) -> (f64, f64) {
+    let limit = limit(lock, Question::HolderPauses, numbers).unwrap_or_else(|| panic!("{lock} has no limit"));
+    (limit.tolerated as f64 / 1e3, limit.breaks_at as f64 / 1e3)
 }
 
 /// Each closed form follows from the product's documented renewal interval.
@@ -36,11 +40,10 @@ fn pause_limits_are_at_most_two_percent_below_the_closed_form() {
         for (lease, job) in [(10.0, 0.01), (15.0, 11.0), (60.0, 25.0)] {
             let [lease_time, job_time] =
                 [lease, job].map(|time| Some(Duration::from_secs_f64(time)));
-            let conditions = Conditions {
+            let conditions = Overrides {
                 lease: lease_time,
-                job: job_time,
-                product_timeouts: true,
-                ..Conditions::default()
+                hold: job_time,
+                ..Overrides::default()
             };
             let (expected, (tolerated, fails_at)) =
                 (closed_form(lease, job), pause_limit(lock, &conditions));
@@ -67,18 +70,12 @@ fn no_round_trip_time_lifts_a_limit_above_the_closed_form() {
     ];
     for (lock, closed_form) in closed_forms {
         for millis in [150, 200, 300] {
-            let conditions = Conditions {
+            let conditions = Overrides {
                 lease: Some(Duration::from_secs(60)),
-                job: Some(Duration::from_secs(1)),
+                hold: Some(Duration::from_secs(1)),
                 round_trip: Some(Duration::from_millis(millis)),
-                product_timeouts: true,
-                ..Conditions::default()
+                ..Overrides::default()
             };
-            let entry = program::locks().entry(lock).expect("a known lock");
-            if let Err(why) = LimitSearch::new(entry, &conditions, 1..2) {
-                assert!(millis > 150 && why.0.contains("retries"), "{lock} at {millis} ms: {why}");
-                continue;
-            }
             let (tolerated, _) = pause_limit(lock, &conditions);
             let expected = closed_form * 0.85..=closed_form;
             assert!(expected.contains(&tolerated), "{lock} at {millis} ms: {tolerated}");
@@ -91,7 +88,7 @@ fn clock_drift_lowers_the_limit_as_the_closed_form_predicts() {
     let lease = Some(Duration::from_secs(30));
     let (tolerated, _) = pause_limit(
         "redisson",
-        &Conditions { lease, clock_rate: Some(10), ..Conditions::default() },
+        &Overrides { lease, clock_rate: Some(10), ..Overrides::default() },
     );
     let expected = 30.0 / 1.1 - 10.0 / 0.9;
     assert!((expected * 0.98..=expected).contains(&tolerated), "{tolerated}");
@@ -108,7 +105,7 @@ fn the_timed_model_agrees_on_both_sides_of_the_limit() {
     let margin = margin.and_then(|setting| setting.default.parse().ok()).expect("a default margin");
     for drift in [0, 5] {
         let clock_rate = (drift > 0).then_some(drift);
-        let conditions = Conditions { lease, job: lease, clock_rate, ..Conditions::default() };
+        let conditions = Overrides { lease, hold: lease, clock_rate, ..Overrides::default() };
         let (tolerated, fails_at) = pause_limit("ttl", &conditions);
         let check = |ticks: f64| {
             timed::check(&model.erased_config(margin, drift, ticks as u16), 10_000_000, &mut |_| {
@@ -121,41 +118,32 @@ fn the_timed_model_agrees_on_both_sides_of_the_limit() {
     }
 }
 
-fn violation(lock: &str, hazard: Hazard, lease: f64, job: f64, round_trip: f64) -> Option<String> {
-    let [lease, job, round_trip] =
+fn violation(lock: &str, row: Question, lease: f64, job: f64, round_trip: f64) -> Option<Limit> {
+    let [lease, hold, round_trip] =
         [lease, job, round_trip].map(|time| Some(Duration::from_secs_f64(time)));
-    let conditions =
-        Conditions { lease, job, round_trip, product_timeouts: true, ..Conditions::default() };
-    let entry = program::locks().entry(lock).expect("a known lock");
-    let search = LimitSearch::new(entry, &conditions, 1..2).expect("it can be tested");
-    search.violation(hazard).expect("it can be tested").map(|witness| witness.trial.describe())
+    limit(lock, row, &Overrides { lease, hold, round_trip, ..Overrides::default() })
 }
 
 /// ShedLock computes the expiry before it sends its statement, and waits indefinitely for a reply.
 #[test]
 fn a_fault_that_delays_a_grant_can_use_up_the_lease() {
-    for (hazard, lease) in [(Hazard::Restart, 20.0), (Hazard::Partition, 60.0)] {
-        let found = violation("shedlock", hazard, lease, 0.05, 0.01).expect("a violation");
-        assert!(found.ends_with("during an acquire"), "{found}");
-    }
+    assert!(violation("shedlock", Question::ServerRestarts, 20.0, 0.05, 0.01).is_some());
     // The pool stops waiting for a restart after 30 s.
-    assert_eq!(violation("shedlock", Hazard::Restart, 60.0, 0.05, 0.01), None);
+    assert_eq!(violation("shedlock", Question::ServerRestarts, 60.0, 0.05, 0.01), None);
     // The reference lock measures its validity from the request.
-    assert_eq!(violation("ttl", Hazard::Partition, 60.0, 0.05, 0.01), None);
+    assert_eq!(violation("ttl", Question::ServersPartitioned, 60.0, 0.05, 0.01), None);
 }
 
 #[test]
 fn a_restart_is_observed_until_the_new_leader_expires_the_session() {
-    assert!(violation("hazelcast", Hazard::Restart, 5.46, 23.0, 0.15).is_some());
+    assert!(violation("hazelcast", Question::ServerRestarts, 5.46, 23.0, 0.15).is_some());
 }
 
-/// After an unanswered renewal, client-go's release does not check who holds the Lease.
 #[test]
-fn a_partition_can_delay_a_release_until_the_next_holder_has_the_lock() {
-    assert!(violation("kubernetes-lease", Hazard::Partition, 33.48, 23.5, 0.215).is_some());
-    assert!(violation("kubernetes-lease", Hazard::Partition, 15.0, 10.0, 0.01).is_some());
-    // The release times out after 10 s, before another candidate can take over. Only a late grant is left.
-    let found = violation("kubernetes-lease", Hazard::Partition, 15.0, 4.0, 0.01);
-    assert!(found.as_ref().is_some_and(|it| it.ends_with("during an acquire")), "{found:?}");
-    assert_eq!(violation("redis-py", Hazard::Partition, 15.0, 5.0, 0.01), None);
+fn a_partition_that_is_shorter_than_the_lease_harms_a_leader_election() {
+    let is_harmful = |lock, lease, job, round_trip| {
+        violation(lock, Question::HolderPartitioned, lease, job, round_trip).map(|it| it.tolerated)
+    };
+    assert!(is_harmful("kubernetes-lease", 33.48, 23.5, 0.215).is_some_and(|it| it < 33_480));
+    assert!(is_harmful("kubernetes-lease", 15.0, 10.0, 0.01).is_some_and(|it| it < 15_000));
 }

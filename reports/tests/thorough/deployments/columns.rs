@@ -5,16 +5,16 @@ use locklab::Registry;
 use locklab_scenarios::scenario::Scenario;
 
 #[test]
-fn a_longer_lease_survives_the_same_pause_and_takes_over_later() {
+fn a_longer_lease_survives_a_longer_pause_and_takes_over_later() {
     let results = Project::new().compare("ttl:lease=10s ttl:lease=60s --seeds 3");
     let of = |lock| {
         (
-            cell(&results, lock, HolderPauses).unfenced.harm().is_some(),
+            cell(&results, lock, HolderPauses).unfenced.limit().unwrap().tolerated / 1000,
             stall(&results, lock, HolderCrashes),
         )
     };
-    assert!(matches!(of("ttl:lease=10s"), (true, Some(10..=11))));
-    assert!(matches!(of("ttl:lease=60s"), (false, Some(60..=61))));
+    assert!(matches!(of("ttl:lease=10s"), (1..=2, Some(10..=11))));
+    assert!(matches!(of("ttl:lease=60s"), (11..=12, Some(60..=61))));
 }
 
 #[test]
@@ -74,15 +74,12 @@ fn a_failure_of_a_lock_with_settings_shrinks() {
 }
 
 #[test]
-fn a_sweep_prints_only_the_results_that_change_and_shades_the_unsafe_values() {
+fn a_sweep_has_a_column_for_each_value_and_shades_the_unsafe_values() {
     let project = Project::new();
     let page =
         project.page("compare ttl --vary lease=5s,10s,30s --hold 1s --json r.json --html r.html");
-    assert!(page.contains("tolerated pause 3.9 s 8.9 s 28.9 s"), "{page}");
-    assert!(page.contains("holder-pauses lost update lost update none found"), "{page}");
-    assert!(
-        page.contains("it stops granting in server-lost") && !page.contains("server-lost-stall")
-    );
+    assert!(page.contains("holder-pauses 3.9 s 8.9 s 28.9 s"), "{page}");
+    assert!(page.contains("server-lost forever forever forever"), "{page}");
     assert_eq!(project.page("report r.json"), page);
     assert_eq!(project.read("r.html").matches("<tr class=\"shaded\">").count(), 2);
 }

@@ -42,7 +42,9 @@ fn a_candidate_that_loses_every_election_is_not_an_outage() {
     let project = Project::new();
     let lock = "client-go:lease=137s,renew_deadline=107s,retry_period=26s";
     let page = project.page(&format!("compare {lock} --pause 60s --json r.json"));
-    assert!(page.contains("to pass on a released lock"), "{page}");
+    assert!(page.contains("keeps its job through an outage of 60 s"), "{page}");
+    let lease = project.lease("client-go:renew_deadline=107s,retry_period=26s --leases 137s");
+    assert!((160..200).contains(&seconds(lease.wait)), "{lease:?}");
     let results = Report::from_json(&project.read("r.json")).unwrap();
     let stops = [HolderPauses, HolderPartitioned, ServerLost]
         .map(|row| stall(&results, lock, row).is_none());
@@ -55,9 +57,9 @@ fn a_client_that_waits_out_a_dead_server_stalls_but_does_not_stop() {
     // By default, a split vote waits 15 minutes for a silent server, which counts as an outage.
     let line = "run server-lost-stall node-redlock:servers=3,reply_timeout=70s";
     let notes = stderr(&Project::new().run(line));
-    assert!(notes.contains("longer than without faults"), "{notes}");
+    assert!(notes.contains("no waiting client is served for"), "{notes}");
     let notes = stderr(&Project::new().run("run server-lost-stall node-redlock:servers=2"));
-    assert!(notes.contains("still waiting at the end of this run: c"), "{notes}");
+    assert!(notes.contains("still waiting when the faults are healed: c"), "{notes}");
 }
 
 // https://github.com/etcd-io/etcd/issues/656
@@ -70,6 +72,7 @@ fn an_election_timeout_must_suit_the_round_trip() {
         page.contains(&format!("too slow for the timeouts of etcd:election_timeout={value},"))
     };
     assert_eq!(["500ms", "5s"].map(is_too_slow), [true, false], "{page}");
+    assert!(page.contains("Raise `election_timeout` to "), "{page}");
 }
 
 #[test]

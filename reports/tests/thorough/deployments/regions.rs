@@ -9,8 +9,8 @@ fn three_regions_survive_the_loss_of_one_and_two_do_not() {
             Project::new().compare(&format!("{lock} --servers-in {regions} --rtt 40ms --seeds 2"));
         [ServerLost, RegionLost, RegionPartitioned].map(|row| stall(&results, lock, row))
     };
-    assert!(matches!(stalls("raft:servers=5", "east,west"), [Some(..8), None, Some(15..)]));
-    assert!(matches!(stalls("raft", "east,west,north"), [Some(..8), Some(..15), Some(..15)]));
+    assert!(matches!(stalls("raft:servers=5", "east,west"), [Some(..8), None, None]));
+    assert!(matches!(stalls("raft", "east,west,north"), [Some(..8), Some(..15), Some(..30)]));
     assert!(!Project::new().page("compare ttl --servers-in america --seeds 1").contains("region"));
 }
 
@@ -38,4 +38,24 @@ fn a_fault_on_a_region_hits_every_node_in_it() {
     let mixed =
         project.run(&format!("compare raft raft:servers=3 --scenario crash.toml {regions}"));
     assert!(stderr(&mixed).contains("have different servers in `b`"), "{}", stderr(&mixed));
+}
+
+#[test]
+fn the_latency_is_that_of_the_farthest_region() {
+    let results = Project::new().compare("raft --servers-in a,b,c --clients-in a,b,c --rtt 70ms --seeds 1");
+    assert_eq!(latency_us(&results, "raft").unwrap() / 10_000, 14);
+}
+
+#[test]
+fn choose_can_require_that_the_lock_survives_a_loss() {
+    let recommended = |options: &str| {
+        let page = Project::new().page(&format!("choose --impact waste --have redisson,kazoo --json {options}"));
+        serde_json::from_str::<Value>(&page).unwrap()["recommended"].to_string()
+    };
+    let regions = "--servers-in a,b,c --rtt 20ms --replicas no";
+    assert_eq!(recommended(regions), r#"["kazoo","redisson"]"#);
+    assert_eq!(recommended(&format!("{regions} --survive region")), r#"["kazoo"]"#);
+    assert_eq!(recommended("--replicas no --survive server"), r#"["kazoo"]"#);
+    let output = Project::new().run("choose --impact waste --survive region");
+    assert!(output.status.code() == Some(2) && stderr(&output).contains("needs several regions"));
 }

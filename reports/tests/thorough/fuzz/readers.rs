@@ -8,7 +8,6 @@ use locklab_contract::id::{NodeId, ServerId};
 use locklab_contract::stable_hash::StableHasher;
 use locklab_core::spec::linearizable::{Budget, History, LockSemantics, MutexSemantics, check};
 use locklab_formats::checks::ModelReport;
-use locklab_formats::envelope::EnvelopeState;
 use locklab_formats::gate::{Baseline, Tolerances, changes};
 use locklab_formats::merge::merge;
 use locklab_formats::report::{Report, ReportContext, ReportShard, Seeds};
@@ -44,7 +43,7 @@ macro_rules! readers {
 }
 
 readers! {
-    scenario, run, report, model_report, baseline, summary, envelope_state, mutant, mutation_score, finding,
+    scenario, run, report, model_report, baseline, summary, mutant, mutation_score, finding,
     schedule, history, edn, frame, disk,
 }
 
@@ -188,13 +187,6 @@ fn summary(input: &[u8]) -> Result<(), String> {
         shard.number = 3_u64.saturating_sub(shard.number);
         summary::merge(vec![("one".to_owned(), part), ("other".to_owned(), other)])?;
     }
-    Ok(())
-}
-
-fn envelope_state(input: &[u8]) -> Result<(), String> {
-    let state = EnvelopeState::from_json(text(input)?, 1, 20).map_err(|why| why.to_string())?;
-    let again = EnvelopeState::from_json(&state.to_json(), 1, 20);
-    assert_eq!(again.as_ref(), Ok(&state), "what was written is not read back");
     Ok(())
 }
 

@@ -34,7 +34,6 @@ pub(crate) fn inputs_of(kind: &str) -> Vec<Vec<u8>> {
             let search = ["search", "--protocol", "ttl", "--runs", "20", "--shard", "1/2"];
             vec![written(&search).into()]
         }
-        "envelope_state" => vec![envelope_state().into()],
         "mutant" => patches(),
         "mutation_score" => vec![mutation_score().into()],
         "finding" => kept().iter().map(|folder| read(&folder.join("finding.json"))).collect(),
@@ -83,15 +82,6 @@ fn written(arguments: &[&str]) -> String {
 
 fn model_report() -> String {
     written(&["check", "ttl-naive"])
-}
-
-fn envelope_state() -> String {
-    let probe = r#"{"protocol":"ttl","over":"pause","amount":9000,"runs":20,"felt":20,
-        "served_us":70,"waited_us":100,"guarantees":{"mutual-exclusion":
-        {"held":17,"broken":2,"unknown":0,"first_broken":9}}}"#;
-    let head = r#""schema":"locklab/envelope-state/1","first_seed":1,"seeds":20"#;
-    let version = env!("CARGO_PKG_VERSION");
-    format!(r#"{{{head},"version":"{version}","probes":[{probe}]}}"#)
 }
 
 fn patches() -> Vec<Vec<u8>> {

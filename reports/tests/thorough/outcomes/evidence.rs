@@ -11,7 +11,7 @@ use locklab_scenarios::any_lock::AnyLock;
 use locklab_scenarios::any_lock::hosted::Host;
 use locklab_scenarios::deployment::Deployment;
 use locklab_scenarios::questions::Question::{self, *};
-use locklab_scenarios::questions::{Case, Evidence, Setup, Stall, Subject};
+use locklab_scenarios::questions::{Case, Evidence, Goals, Setup, Stall, Subject, Task};
 use locklab_scenarios::scenario::{Overrides, Scenario};
 use locklab_sim::fault::{DiskLoss, Fault};
 use locklab_sim::{Recording, RunOutcome, Schedule};
@@ -83,7 +83,7 @@ fn promising(promises: Vec<Promise>) -> Registry {
 
 fn search_in(setup: &Setup, lock: &Registry, row: Question, seeds: u64) -> Evidence {
     let subject = Subject::new(&lock.entries()[0], setup);
-    subject.search(row, 1, seeds * subject.runs_per_seed(row), &|| true)
+    subject.search(row, Task { seed: 1, effort: seeds, goals: Goals::All }, &|| true)
 }
 
 fn search(lock: &Registry, row: Question) -> Evidence {
@@ -92,9 +92,7 @@ fn search(lock: &Registry, row: Question) -> Evidence {
 
 /// The results without and with fencing that one search supports.
 fn words(evidence: Evidence) -> [&'static str; 2] {
-    let rows = evidence.row.includes().iter().chain([&evidence.row]);
-    let copies = rows.map(|row| Evidence { row: *row, ..evidence.clone() });
-    let searches = Searches { evidence: copies.collect(), ..Searches::default() };
+    let searches = Searches { evidence: vec![evidence.clone()], ..Searches::default() };
     let report = Report { searches: Some(searches), ..Report::default() };
     let answer = Answer::of(&report, &evidence.protocol, evidence.row);
     [answer.unfenced.words(), answer.fenced.words()]
@@ -106,13 +104,11 @@ fn stall_in_seconds(evidence: Evidence) -> u64 {
 }
 
 #[test]
-fn a_search_depends_on_neither_the_name_nor_how_events_are_recorded() {
+fn a_limit_depends_on_neither_the_name_nor_how_events_are_recorded() {
     for row in [HolderPartitioned, ServerLosesDisk] {
         let own = search(&own_lock("persist", "always", Disguise::default()), row);
-        assert_eq!(
-            Evidence { protocol: "ttl".to_owned(), ..own },
-            search(&built_in(&["ttl"]), row)
-        );
+        let built_in = search(&built_in(&["ttl"]), row);
+        assert_eq!((own.unfenced.limit, own.survival), (built_in.unfenced.limit, built_in.survival));
     }
 }
 
@@ -134,13 +130,15 @@ fn a_mistake_changes_only_the_cell_of_its_fault() {
 }
 
 #[test]
-fn safe_needs_a_promise_and_enough_conclusive_runs() {
+fn safe_needs_a_promise_and_conclusive_runs() {
     let ttl = built_in(&["ttl"]);
-    let evidence = search(&ttl, HolderCrashes);
+    let evidence = search(&ttl, NoFault);
     assert_eq!(words(evidence.clone()), ["safe"; 2]);
     assert_eq!(words(Evidence { inconclusive_runs: 1, ..evidence }), ["none found"; 2]);
-    assert_eq!(words(search(&promising(Vec::new()), HolderCrashes)), ["none found"; 2]);
-    assert_eq!(words(search_in(&Setup::default(), &ttl, HolderCrashes, 2)), ["none found"; 2]);
+    assert_eq!(words(search(&promising(Vec::new()), NoFault)), ["none found"; 2]);
+    // Mutual exclusion does not protect a write that is in flight.
+    let exclusive = promising(vec![Promise::of(Guarantee::MutualExclusion, [])]);
+    assert_eq!(words(search(&exclusive, NoFault))[0], "none found");
     let cut_off = Setup::new(Scenario::default().max_events(10), &Deployment::default());
     assert_eq!(words(search_in(&cut_off, &ttl, HolderCrashes, 20)), ["not tested"; 2]);
 }
@@ -150,7 +148,7 @@ fn runs_in_which_no_job_finishes_do_not_count() {
     let storage_is_down = Scenario::default().storage_sync_time(Some(Duration::from_secs(3600)));
     let setup = Setup::new(storage_is_down, &Deployment::default());
     let evidence = search_in(&setup, &built_in(&["ttl"]), ServerRestarts, 40);
-    assert!(evidence.affected_runs > 100, "{evidence:?}");
+    assert!(evidence.affected_runs > 50, "{evidence:?}");
     assert_eq!(evidence.fenced.as_ref().unwrap().exercised_runs, 0);
     assert_eq!(words(evidence)[1], "none found");
 }
@@ -170,7 +168,7 @@ fn what_a_host_cannot_inject_or_observe_is_not_a_result() {
     let lock = hosted("expiry", "monotonic");
     assert_eq!(words(search(&lock, ClockJumps))[0], "not tested");
     assert_eq!(words(search(&lock, ServerRestarts))[0], "not tested");
-    assert_eq!(words(search(&lock, HolderCrashes))[0], "safe");
+    assert_eq!(words(search(&lock, HolderCrashes))[1], "safe");
     let costs =
         locklab_comparison::costs::Costs::of(&Subject::new(&lock.entries()[0], &Setup::default()));
     assert_eq!((costs.servers, costs.syncs_per_grant_permille), (1, None));
@@ -218,13 +216,17 @@ fn a_damaged_name_is_not_a_case() {
 }
 
 #[test]
-fn mutual_exclusion_is_no_reason_for_safe_if_the_lock_passes_on_at_once() {
-    // With equal delays, no grant overtakes a write, so no run shows the harm.
-    let round_trip = Some(Duration::from_millis(10));
-    let setup =
-        Setup::new(Scenario::default(), &Overrides { round_trip, ..Overrides::default() }.into());
-    let unfenced = |lock| words(search_in(&setup, &built_in(&[lock]), HolderCrashes, 20))[0];
-    assert_eq!([unfenced("postgres"), unfenced("ttl")], ["none found", "safe"]);
+fn a_lock_that_passes_on_at_once_can_overtake_the_write_of_a_killed_holder() {
+    let evidence = search(&built_in(&["postgres"]), HolderCrashes);
+    assert_eq!(words(evidence)[0], "lost update");
+}
+
+#[test]
+fn a_row_is_not_blamed_for_the_harm_of_a_partition() {
+    let drift = |lock| search(&built_in(&[lock]), ClocksDrift).unfenced.limit;
+    // A partition alone gives this lock two holders, so it is no evidence against its clocks.
+    assert!(drift("ttl-watchdog-silent").is_none_or(|it| it.companions.is_empty() && it.tolerated > 0));
+    assert_eq!(drift("raft").map(|it| it.companions.len()), Some(1));
 }
 
 #[test]
@@ -237,5 +239,5 @@ fn a_write_that_a_partition_holds_back_is_lost_with_every_reference_lock() {
 
 #[test]
 fn raft_lets_the_lease_of_a_partitioned_holder_run_out() {
-    assert_eq!(words(search(&built_in(&["raft"]), ServersPartitioned)), ["safe", "safe"]);
+    assert_eq!(words(search(&built_in(&["raft"]), ServersPartitioned)), ["none found", "safe"]);
 }

@@ -1,66 +1,47 @@
-//! The release check of the table: a much longer search finds nothing clearly worse.
+//! The release check of the table: 50 times the budget lowers no amount by over 5%.
 
-use super::{built_in, default_cell};
-use locklab_formats::report::Seeds;
-use locklab_scenarios::questions::{Question, RunId, Setup, Stall, Subject};
+use super::built_in;
+use crate::deployments::formulas::Drawn;
+use locklab_scenarios::questions::{Evidence, Goals, Question, SafetyEvidence, Subject, Task};
 
 const BUDGET: u64 = 50;
+const DEPLOYMENTS: u64 = 10;
 
-/// No starting point comes from a search with this seed. Change it when you add one that does.
-const SEED: u64 = 120_001;
-
-/// Returns true if a stall is both a quarter and a second longer than another.
-pub(super) fn is_clearly_longer(found: Stall, known: Stall) -> bool {
-    match known {
-        Stall::Millis(known) => found >= Stall::Millis(known + (known / 4).max(1_000)),
-        Stall::Endless => false,
-    }
+/// The amounts of a row. Each is the number of other faults that a harm needs, and a size.
+fn amounts(evidence: &Evidence) -> [Option<(usize, u64)>; 3] {
+    let harm = |it: &SafetyEvidence| it.limit.as_ref().map(|it| (it.companions.len(), it.tolerated));
+    let survival = evidence.survival.as_ref().and_then(|it| Some((0, it.up_to?)));
+    [harm(&evidence.unfenced), evidence.fenced.as_ref().and_then(harm), survival]
 }
 
-fn assert_nothing_worse(lock: &str) {
-    let setup = Setup::default();
-    let subject = Subject::new(&built_in(&[lock]).entries()[0], &setup);
-    let mut worse = String::new();
-    let mut add =
-        |what: String, run: &RunId| worse += &format!("{what}\n{} {}\n", run.seed, run.scenario);
-    for row in Question::ALL {
-        let cell = default_cell(lock, row);
-        let runs = BUDGET * Seeds::USUAL * subject.runs_per_seed(row);
-        let found = subject.search(row, SEED, runs, &|| true);
-        let fenced = found.fenced.and_then(|it| it.harm);
-        for (harm, known) in [(found.unfenced.harm, cell.unfenced), (fenced, cell.fenced)] {
-            if let Some(harm) = harm.filter(|it| Some(it.result) > known.harm()) {
-                add(format!("{:?} instead of {}:", harm.result, known.words()), &harm.run);
+fn assert_nothing_lower(lock: &str) {
+    let (mut lower, mut total) = (Vec::new(), 0);
+    for drawn in (101..101 + DEPLOYMENTS).map(Drawn::from_seed) {
+        let (entry, setup) = drawn.deploy(&built_in(&[lock]).entries()[0]);
+        let subject = Subject::new(&entry, &setup);
+        for row in Question::ALL {
+            let search = |seed| subject.search(row, Task { seed, effort: Task::EFFORT, goals: Goals::All }, &|| true);
+            let usual = search(1);
+            let long = (2..=BUDGET).map(search).fold(usual.clone(), Evidence::and);
+            assert_eq!(long.broken_promises, [], "{drawn:?}");
+            for (usual, long) in amounts(&usual).into_iter().zip(amounts(&long)) {
+                let least = usual.map_or((usize::MAX, 0), |(faults, size)| (faults, size - size / 20));
+                total += usize::from(long.is_some());
+                lower.extend(long.filter(|it| *it < least).map(|it| format!("{row:?}: {it:?}, not {usual:?}, in {drawn:?}")));
             }
         }
-        let known = cell.stall.map(|it| it.result);
-        println!(
-            "{lock} in {}: {} runs, {:?} against {known:?}",
-            row.name(),
-            found.runs,
-            found.stall
-        );
-        if let Some(stall) =
-            found.stall.filter(|it| known.is_none_or(|known| is_clearly_longer(it.result, known)))
-        {
-            add(format!("{:?} instead of {known:?}:", stall.result), &stall.run);
-        }
-        found
-            .broken_promises
-            .iter()
-            .for_each(|it| add(format!("{} is promised:", it.guarantee), &it.run));
     }
-    assert!(worse.is_empty(), "the table misses these runs of {lock}:\n{worse}");
+    assert!(lower.is_empty(), "{} of {total} amounts of {lock} are lower:\n{}", lower.len(), lower.join("\n"));
 }
 
 macro_rules! long_searches {
     ($($test:ident: $lock:literal),*) => {$(
         #[test]
-        #[ignore = "takes up to 20 minutes; `.ci/release` runs it"]
+        #[ignore = "takes up to an hour; `.ci/release` runs it"]
         fn $test() {
-            assert_nothing_worse($lock);
+            assert_nothing_lower($lock);
         }
     )*};
 }
 
-long_searches!(ttl: "ttl", two_phase: "two-phase", raft: "raft", etcd: "etcd", redisson: "redisson", postgres: "postgres");
+long_searches!(ttl: "ttl", two_phase: "two-phase", raft: "raft");

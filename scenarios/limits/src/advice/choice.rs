@@ -5,13 +5,14 @@ use super::evidence::shortest_fault_ms;
 use super::lock_limits::{FaultOutcome, LockLimits, ModelCheck, Safety, TokenKind};
 use super::measure::{Scope, is_per_operation, lacks_default_lease, measure};
 use super::notes::{describe, notes, without_failover};
-use super::requirements::{Requirements, WorkloadKind};
-use crate::limits::{Conditions, Trial, measured};
+use super::requirements::{Loss, Requirements, WorkloadKind};
+use crate::limits::measured;
 use crate::wording::{duration, list, millis};
 use locklab_contract::contract::Sharing;
 use locklab_scenarios::gap::Gap;
+use locklab_scenarios::questions::Setup;
 use locklab_scenarios::registry::RegisteredLock;
-use locklab_scenarios::scenario::Scenario;
+use locklab_scenarios::scenario::{Overrides, Scenario};
 use rayon::prelude::*;
 use serde::Serialize;
 use std::cmp::Reverse;
@@ -106,15 +107,17 @@ impl Candidate {
         ];
         let fencing = fencing.into_iter().filter(|(is_there, _)| needs.correctness && *is_there);
         let fitted_lease = fitted_lease(entry, needs);
-        let conditions = Conditions {
-            lease: needs.system.lease.or(fitted_lease),
-            job: needs.job(),
-            product_timeouts: true,
-            ..Conditions::from(&needs.system)
+        let lease = needs.system.lease.or(fitted_lease);
+        let deployment = entry.deployment().or(&Overrides { lease, hold: needs.job(), ..needs.system });
+        let has_regions = Setup::new(Scenario::default(), &deployment).has_regions();
+        let scope = Scope {
+            replicas: needs.replicas,
+            fencing: fencing.map(|(_, kind)| kind).collect(),
+            loss: needs.survives.or(has_regions.then_some(Loss::Region)),
+            only_pauses: false,
+            seeds,
         };
-        let fencing = fencing.map(|(_, kind)| kind).collect();
-        let scope = Scope { replicas: needs.replicas, fencing, seeds, ..Scope::full(conditions) };
-        let mut limits = measure(entry, &scope);
+        let mut limits = measure(&entry.deployed(&deployment), &scope);
         limits.lease_is_assumed |= fitted_lease.is_some();
 
         let pause = millis(needs.pause);
@@ -158,6 +161,10 @@ impl Candidate {
         {
             "It would keep one transaction open, and its writes uncommitted, for as long as the \
              leader runs."
+        } else if needs.survives == Some(Loss::Server) && self.limits.outlives_server == Some(false) {
+            "It stops granting when a server is lost."
+        } else if needs.survives == Some(Loss::Region) && self.limits.outlives_region == Some(false) {
+            "It stops granting when a region is lost."
         } else if !needs.correctness || is_fenced || self.limits.fault_free != FaultOutcome::Safe {
             return None;
         } else if self.limits.token == TokenKind::Transaction {
@@ -186,10 +193,6 @@ impl Candidate {
         {
             let (limit, pause) = (duration(limit), duration(millis(needs.pause)));
             text += &format!(" It tolerates pauses of {limit}, less than your {pause}.");
-        }
-        let stall = Trial::find(&run.scenario).and_then(|trial| trial.stall());
-        if stall.is_some_and(|stall| stall > needs.pause) {
-            text += " That pause exceeds yours, but a delayed write counts as a pause too.";
         }
         Some(text)
     }
@@ -281,7 +284,12 @@ impl Candidate {
             || "no other client takes over".to_owned(),
             |time| format!("another client takes over after about {}", duration(time)),
         );
-        format!("If the holder's machine fails, {takeover}.")
+        let region = match self.limits.outlives_region {
+            Some(true) => " It keeps granting when a region is lost.",
+            Some(false) => " It stops granting when a region is lost.",
+            None => "",
+        };
+        format!("If the holder's machine fails, {takeover}.{region}")
     }
 
     /// Returns a key by which the better lock sorts first.
@@ -289,6 +297,7 @@ impl Candidate {
         let limits = &self.limits;
         let takeover = limits.takeover_ms.unwrap_or(u64::MAX);
         let tolerated = limits.tolerated_pause_ms().unwrap_or(0);
+        let stops = limits.outlives_region == Some(false);
         if needs.correctness {
             let needs_no_service = limits.fenced && limits.token == TokenKind::Transaction;
             let is_unfenced = needs.checks_tokens && !limits.fenced;
@@ -299,7 +308,7 @@ impl Candidate {
                 limits.caveats.iter().any(|caveat| caveat.contains("fencing token"))
                     && limits.token == TokenKind::Token;
             return (
-                [!needs_no_service, is_unfenced, stays_leaderless, needs_own_token],
+                [!needs_no_service, is_unfenced, stops, stays_leaderless, needs_own_token],
                 Reverse(tolerated),
                 u64::from(measured::of(&limits.lock).is_none()),
                 takeover,
@@ -307,6 +316,7 @@ impl Candidate {
         }
         let penalties = [
             needs.workload == Some(WorkloadKind::Scheduled) && !is_for_schedules(entry),
+            stops,
             takeover > SLOW_TAKEOVER,
             matches!(limits.rollout, FaultOutcome::Unsafe { .. }),
             tolerated < millis(needs.pause),

@@ -3,8 +3,8 @@
 //! Each rule names a behaviour of a real client or server that its profile does not imitate.
 
 use super::lock_limits::LockLimits;
-use crate::limits::Hazard;
 use crate::wording::{duration, millis};
+use locklab_scenarios::questions::Question;
 use std::time::Duration;
 
 /// The products whose holder stops working when it loses contact with the servers.
@@ -20,7 +20,7 @@ const STOP_IN_AN_OUTAGE: [&str; 7] = [
 
 /// A fault that gives a product two holders.
 pub(super) struct Weakness {
-    pub(super) hazard: Hazard,
+    pub(super) row: Question,
     /// How long the fault must last, in milliseconds; zero if it is permanent.
     pub(super) size_ms: u64,
     /// The fault, in a clause.
@@ -33,11 +33,14 @@ pub(super) fn weaknesses(
     round_trip: Option<Duration>,
     limits: &LockLimits,
 ) -> Vec<Weakness> {
-    use Hazard::{Failover, Partition, Pause, Restart};
+    use Question::{
+        HolderPartitioned as Partition, HolderPauses as Pause, ServerLost as Failover,
+        ServerRestarts as Restart,
+    };
     let (mut found, job) = (Vec::new(), limits.job_ms);
-    let mut add = |applies: bool, hazard, size_ms, fault: &str| {
+    let mut add = |applies: bool, row, size_ms, fault: &str| {
         let fault = fault.replace("{}", &duration(size_ms));
-        found.extend(applies.then_some(Weakness { hazard, size_ms, fault }));
+        found.extend(applies.then_some(Weakness { row, size_ms, fault }));
     };
     let is = |names: &[&str]| names.contains(&profile);
     // A Deployment's "lease" is the delay before Kubernetes replaces a pod. No client renews it.

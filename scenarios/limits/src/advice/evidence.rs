@@ -4,13 +4,14 @@
 use super::design::{self, Weakness};
 use super::lock_limits::{Counterexample, FaultOutcome, LockLimits, Safety};
 use crate::limits::measured::{self, FAULTS, Measurement, Violation};
-use crate::limits::{Conditions, Hazard, Trial, known};
+use crate::limits::{Trial, known};
 use crate::validation::Pair;
 use crate::wording::{duration, millis};
 use locklab_protocols::profiles::{self, Product};
 use locklab_scenarios::program;
+use locklab_scenarios::questions::{Case, Question};
 use locklab_scenarios::registry::RegisteredLock;
-use locklab_scenarios::scenario::LEASE;
+use locklab_scenarios::scenario::{LEASE, Overrides};
 use std::sync::LazyLock;
 
 /// The label of limits that no measurement covers.
@@ -26,7 +27,7 @@ static PAIRS: LazyLock<Vec<Pair>> = LazyLock::new(Pair::built_in);
 
 /// A violation that a product's simulation may not show.
 pub(super) struct Finding {
-    pub(super) hazard: Hazard,
+    pub(super) row: Question,
     /// The largest size that is tolerated at its timing.
     pub(super) tolerated_ms: u64,
     /// A size that is not.
@@ -35,7 +36,8 @@ pub(super) struct Finding {
 }
 
 /// Applies all evidence for a product to its simulated limits, and labels them.
-pub(super) fn apply(lock: &RegisteredLock, conditions: &Conditions, limits: &mut LockLimits) {
+pub(super) fn apply(lock: &RegisteredLock, limits: &mut LockLimits) {
+    let conditions = &system(lock);
     let Some(product) = lock.product().filter(|_| limits.fault_free == FaultOutcome::Safe) else {
         return;
     };
@@ -46,21 +48,34 @@ pub(super) fn apply(lock: &RegisteredLock, conditions: &Conditions, limits: &mut
         return;
     }
     lower_pause_limit(product, conditions, limits);
-    let mut found = findings(product, conditions, limits);
+    let found = applicable(lock, product, limits);
     let stated = lock.stated_settings();
-    // A run that lost a lock in a restart of a stock server says nothing about one that syncs.
-    if stated.contains_key("persist") {
-        found.retain(|it| {
-            it.hazard != Hazard::Restart || it.run.scenario.is_empty() || it.fails_at_ms > BRIEF_MS
-        });
-    }
-    lower_outcome(&mut limits.restart, Hazard::Restart, &found);
-    lower_outcome(&mut limits.failover, Hazard::Failover, &found);
-    lower_outcome(&mut limits.partition, Hazard::Partition, &found);
+    lower_outcome(&mut limits.restart, Question::ServerRestarts, &found);
+    lower_outcome(&mut limits.failover, Question::ServerLost, &found);
+    lower_outcome(&mut limits.partition, Question::HolderPartitioned, &found);
     let is_stock = stated.keys().all(|key| [LEASE, profiles::TIMEOUTS].contains(&&**key));
     if let Some(measured) = measurement(product, limits).filter(|_| is_stock) {
         label(measured, conditions, limits);
     }
+}
+
+/// Returns the violations that apply to a product with its stated settings.
+pub(super) fn applicable(lock: &RegisteredLock, product: &Product, limits: &LockLimits) -> Vec<Finding> {
+    let mut found = findings(product, &system(lock), limits);
+    // A run that lost a lock in a restart of a stock server says nothing about one that syncs.
+    if lock.stated_settings().contains_key("persist") {
+        found.retain(|it| {
+            it.row != Question::ServerRestarts || it.run.scenario.is_empty() || it.fails_at_ms > BRIEF_MS
+        });
+    }
+    found
+}
+
+/// Returns the numbers of a lock's deployment, with the longest round trip of its network.
+fn system(lock: &RegisteredLock) -> Overrides {
+    let (network, numbers) = (lock.deployment().network(), lock.deployment().numbers());
+    let longest = network.and_then(|it| locklab_scenarios::deployment::delays(it).map(|it| it.longest()).max());
+    Overrides { round_trip: longest.map(|delay| delay * 2).or(numbers.round_trip), ..*numbers }
 }
 
 /// Returns the library and version that a product's limits describe, unless it is only a recipe.
@@ -72,30 +87,33 @@ pub(super) fn version(product: &Product) -> Option<&str> {
 }
 
 /// Returns the violations that apply to the lease and the job of these simulated limits.
-pub(super) fn findings(
+fn findings(
     product: &Product,
-    conditions: &Conditions,
+    conditions: &Overrides,
     limits: &LockLimits,
 ) -> Vec<Finding> {
     let mut found = Vec::new();
-    let mut add_run = |hazard, tolerated_ms, violation: &Violation, arguments: &str| {
+    let mut add_run = |row, tolerated_ms, violation: &Violation, arguments: &str| {
         let Violation { scenario, seed, description, size_ms, job_ms, .. } = violation;
+        let lease = limits.timeouts_ms.get(LEASE).filter(|_| Case::named(scenario).is_some());
+        let lease = lease.map(|lease| format!(" --lease {lease}ms")).unwrap_or_default();
         let run = Counterexample {
             description: format!("in the real library, {description}"),
-            replay: format!("{} run {scenario} {arguments} --seed {seed}", program::call()),
+            replay: format!("{} run {scenario} {arguments}{lease} --seed {seed}", program::call()),
+            tolerated_ms: None,
             scenario: scenario.clone(),
         };
-        let finding = Finding { hazard, tolerated_ms, fails_at_ms: *size_ms, run };
+        let finding = Finding { row, tolerated_ms, fails_at_ms: *size_ms, run };
         found.extend((limits.job_ms >= *job_ms).then_some(finding));
     };
     for measured in
         measured::all_of(product.name()).filter(|it| has_lease(limits, Some(it.lease_ms)))
     {
-        for (name, hazard) in FAULTS {
+        for (name, row) in FAULTS {
             if let Some(fault) = measured.faults.get(name)
                 && let Some(witness) = &fault.witness
             {
-                add_run(hazard, fault.tolerated_ms, witness, &measured.arguments);
+                add_run(row, fault.tolerated_ms, witness, &measured.arguments);
             }
         }
     }
@@ -104,17 +122,18 @@ pub(super) fn findings(
         let pair = PAIRS.iter().find(|pair| pair.product == known.product);
         let arguments = pair.map(measured::arguments).unwrap_or_default();
         let violation = known.violation();
-        add_run(known.hazard, violation.size_ms - violation.size_ms / 100, &violation, &arguments);
+        add_run(known.row, violation.size_ms - violation.size_ms / 100, &violation, &arguments);
     }
-    for Weakness { hazard, size_ms, fault } in
+    for Weakness { row, size_ms, fault } in
         design::weaknesses(&product.profile().name, conditions.round_trip, limits)
     {
         let run = Counterexample {
             description: format!("by its design, two clients can hold the lock when {fault}"),
             scenario: String::new(),
+            tolerated_ms: None,
             replay: format!("{} about {} --details", program::call(), product.name()),
         };
-        found.push(Finding { hazard, tolerated_ms: size_ms, fails_at_ms: size_ms, run });
+        found.push(Finding { row, tolerated_ms: size_ms, fails_at_ms: size_ms, run });
     }
     found
 }
@@ -127,7 +146,7 @@ fn measurement(product: &Product, limits: &LockLimits) -> Option<&'static Measur
     measured::of(product.name()).filter(|it| has_lease(limits, Some(it.lease_ms)))
 }
 
-fn label(measured: &Measurement, conditions: &Conditions, limits: &mut LockLimits) {
+fn label(measured: &Measurement, conditions: &Overrides, limits: &mut LockLimits) {
     let takeovers = measured::all_of(&measured.product).filter_map(|it| it.takeover_ms);
     limits.takeover_ms = limits.takeover_ms.map(|time| takeovers.fold(time, u64::max));
     let is_complete = FAULTS[..3].iter().all(|(name, _)| measured.faults.contains_key(*name));
@@ -146,14 +165,14 @@ fn label(measured: &Measurement, conditions: &Conditions, limits: &mut LockLimit
 
 /// Lowers the pause limit, from which the design derives the sizes of other faults. Earlier evidence
 /// wins a tie, because it is easier to replay.
-pub(super) fn lower_pause_limit(
+fn lower_pause_limit(
     product: &Product,
-    conditions: &Conditions,
+    conditions: &Overrides,
     limits: &mut LockLimits,
 ) {
-    for Finding { hazard, tolerated_ms, fails_at_ms, run } in findings(product, conditions, limits)
+    for Finding { row, tolerated_ms, fails_at_ms, run } in findings(product, conditions, limits)
     {
-        if hazard == Hazard::Pause
+        if row == Question::HolderPauses
             && let Some(limit) = limits.tolerated_pause_ms().filter(|limit| *limit > tolerated_ms)
         {
             let known = limits.pause.counterexample().filter(|_| limit < fails_at_ms);
@@ -165,13 +184,13 @@ pub(super) fn lower_pause_limit(
 
 /// Makes a simulated outcome quote the shortest run that breaks the lock, and the design's limit if
 /// that is lower still.
-fn lower_outcome(outcome: &mut FaultOutcome, hazard: Hazard, findings: &[Finding]) {
+fn lower_outcome(outcome: &mut FaultOutcome, row: Question, findings: &[Finding]) {
     let simulated = match &*outcome {
         FaultOutcome::NotApplicable | FaultOutcome::Unsafe { only_if_long: false, .. } => return,
         FaultOutcome::Unsafe { run, .. } => trial_size_ms(run).map(|size| (size, run)),
         FaultOutcome::Safe | FaultOutcome::NotTested { .. } => None,
     };
-    let findings = findings.iter().filter(|finding| finding.hazard == hazard);
+    let findings = findings.iter().filter(|finding| finding.row == row);
     let only_if_long = findings.clone().all(|finding| finding.tolerated_ms >= BRIEF_MS);
     let mut all: Vec<_> = simulated
         .into_iter()
@@ -189,13 +208,13 @@ fn lower_outcome(outcome: &mut FaultOutcome, hazard: Hazard, findings: &[Finding
 }
 
 fn trial_size_ms(run: &Counterexample) -> Option<u64> {
-    Trial::find(&run.scenario).map(|trial| millis(trial.size()))
+    run.tolerated_ms.or_else(|| Trial::find(&run.scenario).map(|trial| millis(trial.size())))
 }
 
 /// Returns the length of the shortest restart, failover or partition that is known to break a lock,
 /// unless a brief or a permanent one does.
 pub fn shortest_fault_ms(limits: &LockLimits, fault: &str) -> Option<u64> {
-    let (_, hazard) = FAULTS.into_iter().find(|(name, _)| *name == fault)?;
+    let (_, row) = FAULTS.into_iter().find(|(name, _)| *name == fault)?;
     let (_, outcome) = limits.outcomes().into_iter().find(|(name, _)| *name == fault)?;
     let FaultOutcome::Unsafe { run, only_if_long: true } = outcome else { return None };
     // The conditions affect only the pause limit, which `limits` already has.
@@ -203,7 +222,7 @@ pub fn shortest_fault_ms(limits: &LockLimits, fault: &str) -> Option<u64> {
         .entry(&limits.lock)
         .ok()
         .and_then(RegisteredLock::product)
-        .map(|product| findings(product, &Conditions::default(), limits));
-    let found = found.into_iter().flatten().filter(|finding| finding.hazard == hazard);
+        .map(|product| findings(product, &Overrides::default(), limits));
+    let found = found.into_iter().flatten().filter(|finding| finding.row == row);
     found.map(|finding| finding.fails_at_ms).chain(trial_size_ms(run)).min()
 }

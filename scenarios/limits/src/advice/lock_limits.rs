@@ -76,6 +76,9 @@ pub struct Counterexample {
     pub scenario: String,
     /// The command that replays or explains it.
     pub replay: String,
+    /// The largest size of its fault that the search found harmless, in milliseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tolerated_ms: Option<u64>,
 }
 
 /// How a lock lets the storage reject a former holder.
@@ -128,10 +131,16 @@ pub struct LockLimits {
     pub restart: FaultOutcome,
     /// The outcome of a failover to a replica, or of the loss of one server of a cluster.
     pub failover: FaultOutcome,
-    /// The outcome of a partition between the holder and the lock servers, not the storage.
+    /// The outcome of a partition between the holder and the lock servers, and perhaps the storage.
     pub partition: FaultOutcome,
     /// The outcome of a rollout, for a lock that is a workload.
     pub rollout: FaultOutcome,
+    /// Whether it is still granted after the loss of any one server; omitted if that was not asked.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outlives_server: Option<bool>,
+    /// The same for the loss of any one region.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outlives_region: Option<bool>,
     /// The overall answer for a fenced storage, if it was measured in addition.
     pub with_fencing: Option<Safety>,
     /// True if these limits were measured on the real library, with this lease and job.

@@ -1,78 +1,58 @@
 //! Measures the limits of one lock.
 
-use super::lock_limits::{Counterexample, FaultOutcome, LockLimits, ModelCheck, Safety, TokenKind};
+use super::lock_limits::{FaultOutcome, LockLimits, Safety, TokenKind};
+use super::requirements::Loss;
+use super::searched::{Searched, wait_ms};
 use super::{design, evidence};
-use crate::deployment;
-use crate::limits::{Baseline, Conditions, Hazard, LimitSearch, NotTested, Witness};
-use crate::wording::{duration, millis};
-use locklab_contract::contract::{Guarantee, Protocol};
-use locklab_contract::model::ModelSize;
+use crate::wording::millis;
 use locklab_protocols::profiles;
-use locklab_scenarios::program;
+use locklab_scenarios::questions::{
+    Evidence, Goals, Question, Setup, Subject, Task,
+};
 use locklab_scenarios::registry::RegisteredLock;
+use locklab_scenarios::scenario::Scenario;
+use locklab_sim::runs_are_stopped;
+use rayon::prelude::*;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
-/// The settings that are reported as a lock's timeouts.
-const TIMEOUTS: [&str; 4] = ["lease", "lock_delay", "keepalive", "idle_timeout"];
+/// The default job under a lease that is not renewed, and under any other lock.
+const SHORT_JOB: Duration = Duration::from_secs(1);
+const LONG_JOB: Duration = Duration::from_secs(3600);
 
-/// The longest fault that counts as brief.
-const BRIEF: Duration = Duration::from_secs(1);
+/// The setting that makes a workload roll out new versions.
+pub(super) const ROLLOUT_EVERY: &str = "rollout_every";
 
-/// What to measure.
+/// What to measure. The lock's deployment has the lease, the job and the network.
 #[derive(Clone, Debug)]
 pub(super) struct Scope {
-    pub(super) conditions: Conditions,
     /// Whether a replica takes over. If unknown, only the failover is simulated with one.
     pub(super) replicas: Option<bool>,
     /// The kinds of fencing that the storage supports.
     pub(super) fencing: Vec<TokenKind>,
-    /// Whether to measure [`LockLimits::with_fencing`].
-    pub(super) with_fencing: bool,
+    /// A loss after which the wait is measured.
+    pub(super) loss: Option<Loss>,
     /// Whether to simulate only pauses and the takeover.
     pub(super) only_pauses: bool,
     pub(super) seeds: Range<u64>,
 }
 
-impl Scope {
-    /// Returns the scope of all faults, with and without fencing, on one seed.
-    pub(super) fn full(conditions: Conditions) -> Self {
-        let fencing = Vec::new();
-        Self {
-            conditions,
-            replicas: None,
-            fencing,
-            with_fencing: true,
-            only_pauses: false,
-            seeds: 1..2,
-        }
+impl Default for Scope {
+    fn default() -> Self {
+        Self { replicas: None, fencing: Vec::new(), loss: None, only_pauses: false, seeds: 1..2 }
     }
-}
-
-/// A lock with its search.
-struct Subject<'a> {
-    entry: &'a RegisteredLock,
-    search: LimitSearch<'a>,
-}
-
-/// Where a lock's failover is simulated.
-enum Failover<'a> {
-    OwnServers,
-    Replica(Box<Subject<'a>>),
-    Skipped(FaultOutcome),
 }
 
 /// Measures a lock. If that is impossible, all its outcomes are "not tested".
 pub(super) fn measure(entry: &RegisteredLock, scope: &Scope) -> LockLimits {
     let replicated = with_replica(entry).filter(|_| scope.replicas == Some(true));
     let entry = replicated.as_ref().unwrap_or(entry);
-    let scope = &Scope { conditions: scope.conditions.for_lock(entry), ..scope.clone() };
     let mut limits = simulate(entry, scope);
     if let Some(row_lock) = equivalent_row_lock(entry) {
         limits = in_its_transaction(limits, &row_lock, scope);
     }
-    evidence::apply(entry, &scope.conditions, &mut limits);
+    evidence::apply(entry, &mut limits);
     limits
 }
 
@@ -97,44 +77,58 @@ fn in_its_transaction(own: LockLimits, row_lock: &RegisteredLock, scope: &Scope)
     LockLimits { lock, about, runs_on, caveats: vec![caveat.to_owned()], ..row }
 }
 
-/// Returns the limits of the simulation alone.
-pub(super) fn simulate(entry: &RegisteredLock, scope: &Scope) -> LockLimits {
-    let mut subject = match Subject::new(entry, scope) {
-        Ok(subject) => subject,
-        Err(why) => return not_tested(entry, scope, &why),
-    };
-    let mut limits = not_tested(entry, scope, &NotTested("the job does not finish".to_owned()));
-    subject.describe(&mut limits);
-    limits.fault_free = subject.fault_free();
-    match limits.fault_free.clone() {
-        FaultOutcome::Unsafe { run, .. } => limits.pause = Safety::Unsafe { run },
-        FaultOutcome::NotTested { reason } => limits.pause = Safety::NotTested { reason },
-        _ if scope.only_pauses => {
-            limits.pause = subject
-                .pause(false)
-                .unwrap_or_else(|NotTested(reason)| Safety::NotTested { reason });
-            for outcome in [&mut limits.restart, &mut limits.failover, &mut limits.partition] {
-                *outcome =
-                    FaultOutcome::NotTested { reason: "only pauses were searched".to_owned() };
-            }
-        }
-        FaultOutcome::Safe | FaultOutcome::NotApplicable => {
-            let replicated = with_replica(entry);
-            let mut failover = Failover::of(&subject, replicated.as_ref(), scope);
-            let fenced = scope.fencing.contains(&limits.token);
-            subject.inject(&mut failover, fenced, &mut limits);
-            if !fenced && scope.with_fencing && limits.token != TokenKind::None {
-                let mut fenced = limits.clone();
-                subject.inject(&mut failover, true, &mut fenced);
-                limits.with_fencing = Some(fenced.safety());
-            }
-        }
-    }
-    limits
+/// Returns the longest job of a lock's limits. Unless its deployment states it, that is a second
+/// under a lease that is not renewed, and an hour otherwise.
+pub(crate) fn default_job(entry: &RegisteredLock) -> Duration {
+    let semantics = entry.build(&Scenario::default()).semantics();
+    let is_fixed = entry.has_lease() && !semantics.renews && !semantics.keeps_until_released;
+    entry.deployment().job().unwrap_or(if is_fixed { SHORT_JOB } else { LONG_JOB })
 }
 
-fn not_tested(entry: &RegisteredLock, scope: &Scope, NotTested(reason): &NotTested) -> LockLimits {
-    let outcome = || FaultOutcome::NotTested { reason: reason.clone() };
+/// Searches rows of a lock, and passes the results on. Fails if the lock rejects its deployment.
+pub(super) fn search<T>(
+    entry: &RegisteredLock,
+    scope: &Scope,
+    rows: &[(Question, Goals)],
+    read: impl FnOnce(Searched<'_>) -> T,
+) -> Result<T, String> {
+    // A pod starts its next job without asking any server, so its jobs add up to a long one.
+    let least = if entry.description().has(ROLLOUT_EVERY) { LONG_JOB } else { Duration::ZERO };
+    let mut setup = Setup::of(entry, Scenario::default()).with_job(default_job(entry).max(least));
+    if entry.product().is_some() {
+        setup = setup.with_own_timeouts();
+    }
+    entry.settings(setup.base()).map_err(|error| error.to_string())?;
+    let subject = &Subject::new(entry, &setup);
+    let effort = if entry.is_real_library() { Task::SLOW_EFFORT * 2 } else { Task::EFFORT };
+    let of_row = |(row, goals): &(Question, Goals)| {
+        let task = |seed| Task { seed, effort, goals: *goals };
+        let found = scope.seeds.clone().map(|seed| subject.search(*row, task(seed), &|| !runs_are_stopped()));
+        found.fold(subject.untested(*row), Evidence::and)
+    };
+    let rows: Vec<Evidence> = rows.par_iter().with_max_len(1).map(of_row).collect();
+    Ok(read(Searched { entry, subject, rows: &rows }))
+}
+
+/// Returns the limits of the simulation alone.
+pub(super) fn simulate(entry: &RegisteredLock, scope: &Scope) -> LockLimits {
+    use Question::*;
+    let mut rows = vec![(NoFault, Goals::All), (HolderPauses, Goals::Safety), (HolderCrashes, Goals::Waits)];
+    if !scope.only_pauses {
+        rows.extend([ServerRestarts, HolderPartitioned].map(|row| (row, Goals::Safety)));
+    }
+    let read = |found: Searched<'_>| {
+        let mut limits = found.pause_limits();
+        if limits.fault_free == FaultOutcome::Safe && !scope.only_pauses {
+            found.add_outcomes(scope, &mut limits);
+        }
+        limits
+    };
+    search(entry, scope, &rows, read).unwrap_or_else(|why| not_tested(entry, &why))
+}
+
+pub(super) fn not_tested(entry: &RegisteredLock, reason: &str) -> LockLimits {
+    let outcome = || FaultOutcome::NotTested { reason: reason.to_owned() };
     LockLimits {
         lock: entry.name().to_owned(),
         about: entry.about().to_owned(),
@@ -142,18 +136,20 @@ fn not_tested(entry: &RegisteredLock, scope: &Scope, NotTested(reason): &NotTest
         servers: 0,
         per_operation: is_per_operation(entry),
         timeouts_ms: BTreeMap::new(),
-        lease_is_assumed: scope.conditions.lease.is_none() && lacks_default_lease(entry),
+        lease_is_assumed: entry.stated_lease().is_none() && lacks_default_lease(entry),
         lease_is_fixed: false,
-        job_ms: scope.conditions.job.map_or(0, millis),
+        job_ms: entry.deployment().job().map_or(0, millis),
         token: TokenKind::None,
         fenced: false,
         fault_free: outcome(),
-        pause: Safety::NotTested { reason: reason.clone() },
+        pause: Safety::NotTested { reason: reason.to_owned() },
         takeover_ms: None,
         restart: outcome(),
         failover: outcome(),
         partition: outcome(),
         rollout: FaultOutcome::NotApplicable,
+        outlives_server: None,
+        outlives_region: None,
         with_fencing: None,
         validated: false,
         validation: entry.product().map(|_| evidence::UNKNOWN.to_owned()),
@@ -188,181 +184,59 @@ fn with_replica(entry: &RegisteredLock) -> Option<RegisteredLock> {
     entry.sibling(&format!("{}-on-replica", product.name()))
 }
 
-impl<'a> Failover<'a> {
-    fn of(subject: &Subject<'_>, replicated: Option<&'a RegisteredLock>, scope: &Scope) -> Self {
-        let Subject { entry, search } = subject;
+/// The results of losing a server, on the lock's own servers or with a replica.
+#[derive(Clone)]
+pub(super) struct Failover {
+    /// The outcomes without fencing and with it.
+    pub(super) outcomes: [FaultOutcome; 2],
+    /// Whether the lock is still granted after the loss that was asked for.
+    pub(super) outlives: Option<bool>,
+    pub(super) caveats: Vec<String>,
+}
+
+impl Failover {
+    pub(super) fn of(entry: &RegisteredLock, servers: usize, scope: &Scope) -> Self {
         let runs_on = entry.description().runs_on;
         let mut hosted = profiles::deployments().iter().filter(|on| on.replicated);
         let can_have_replica =
             hosted.any(|on| on.runs_on.iter().any(|server| runs_on.contains(&server.as_str())));
         // An algorithm has exactly the servers that it declares.
         let is_deployed = entry.product().is_none_or(|product| product.deployment().is_some());
-        let skipped = |reason: String| Self::Skipped(FaultOutcome::NotTested { reason });
-        if search.is_exposed_to(Hazard::Failover) {
-            Self::OwnServers
-        } else if !can_have_replica || !scope.replicas.unwrap_or(!is_deployed) {
-            Self::Skipped(FaultOutcome::NotApplicable)
-        } else {
-            match replicated.map(|replicated| Subject::new(replicated, scope)) {
-                Some(Ok(subject)) => Self::Replica(Box::new(subject)),
-                Some(Err(NotTested(reason))) => skipped(reason),
-                None => skipped("it cannot be simulated with a replica".to_owned()),
+        let found = match with_replica(entry) {
+            _ if servers > 1 => Self::search(entry, scope),
+            _ if !can_have_replica || !scope.replicas.unwrap_or(!is_deployed) => {
+                return Self::skipped(FaultOutcome::NotApplicable, scope);
             }
-        }
-    }
-}
-
-impl<'a> Subject<'a> {
-    fn new(entry: &'a RegisteredLock, scope: &Scope) -> Result<Self, NotTested> {
-        Ok(Self { entry, search: LimitSearch::new(entry, &scope.conditions, scope.seeds.clone())? })
-    }
-
-    /// Records what does not depend on any fault.
-    fn describe(&mut self, limits: &mut LockLimits) {
-        let is_database = self.is_database();
-        let search = &mut self.search;
-        let timeout = |key: &str| Some((key.to_owned(), millis(search.timeout(key)?)));
-        limits.timeouts_ms = TIMEOUTS.into_iter().filter_map(timeout).collect();
-        limits.lease_is_fixed = search.timeout("lease").is_some() && !search.semantics().renews;
-        limits.servers = search.servers() as u64;
-        limits.job_ms = millis(search.job());
-        limits.takeover_ms = search.takeover().map(millis);
-        search.set_fenced(true);
-        // A number that is not promised to increase is not a fencing token.
-        let has_token = search.semantics().fenced && search.promise(Hazard::Pause).is_some();
-        limits.token = match (has_token, is_database) {
-            (false, _) => TokenKind::None,
-            (true, false) => TokenKind::Token,
-            (true, true) => TokenKind::Transaction,
+            Some(replicated) => Self::search(&replicated, scope),
+            None => Err("it cannot be simulated with a replica".to_owned()),
         };
-        search.set_fenced(false);
+        found.unwrap_or_else(|reason| Self::skipped(FaultOutcome::NotTested { reason }, scope))
     }
 
-    fn is_database(&self) -> bool {
-        ["counter", "standby"].iter().all(|key| self.entry.description().has(key))
+    fn skipped(outcome: FaultOutcome, scope: &Scope) -> Self {
+        let outlives = scope.loss.map(|_| false);
+        Self { outcomes: [outcome.clone(), outcome], outlives, caveats: Vec::new() }
     }
 
-    fn fault_free(&self) -> FaultOutcome {
-        match self.search.baseline() {
-            Ok(Baseline::Completes) => FaultOutcome::Safe,
-            Ok(Baseline::Overlaps(witness)) => FaultOutcome::Unsafe {
-                run: counterexample(self.entry, &witness),
-                only_if_long: false,
-            },
-            Ok(Baseline::Aborts) => {
-                let job = duration(millis(self.search.job()));
-                let reason = format!("no work gets done: a job of {job} outlasts its lease");
-                FaultOutcome::NotTested { reason }
-            }
-            Err(NotTested(reason)) => FaultOutcome::NotTested { reason },
-        }
-    }
-
-    /// Records the outcome of every fault.
-    fn inject(&mut self, failover: &mut Failover<'_>, fenced: bool, limits: &mut LockLimits) {
-        self.search.set_fenced(fenced);
-        limits.fenced = fenced;
-        limits.pause =
-            self.pause(fenced).unwrap_or_else(|NotTested(reason)| Safety::NotTested { reason });
-        limits.restart = self.outcome(Hazard::Restart, fenced);
-        limits.partition = self.outcome(Hazard::Partition, fenced);
-        if self.search.is_exposed_to(Hazard::Rollout) {
-            limits.rollout = self.outcome(Hazard::Rollout, fenced);
-        }
-        limits.failover = match failover {
-            Failover::OwnServers => self.outcome(Hazard::Failover, fenced),
-            Failover::Skipped(outcome) => outcome.clone(),
-            Failover::Replica(replicated) => {
-                replicated.search.set_fenced(fenced);
-                for caveat in caveats(replicated.entry) {
-                    if !limits.caveats.contains(&caveat) {
-                        limits.caveats.push(caveat);
-                    }
-                }
-                replicated.outcome(Hazard::Failover, fenced)
-            }
-        };
-    }
-
-    fn pause(&self, fenced: bool) -> Result<Safety, NotTested> {
-        let limit = self.search.pause_limit()?;
-        let beyond = limit.witness.map(|witness| counterexample(self.entry, &witness));
-        Ok(match (limit.tolerated, beyond) {
-            (Some(Duration::ZERO), Some(run)) => Safety::Unsafe { run },
-            (Some(tolerated), beyond) => Safety::SafeUpTo { pause_ms: millis(tolerated), beyond },
-            (None, _) => {
-                let promise = self.search.promise(Hazard::Pause);
-                let assumptions = promise.iter().flat_map(|promise| &promise.assumes);
-                let assumptions = assumptions.map(ToString::to_string).collect();
-                Safety::Safe { assumptions, model_check: self.model_check(fenced) }
-            }
+    fn search(entry: &RegisteredLock, scope: &Scope) -> Result<Self, String> {
+        let mut rows = vec![(Question::ServerLost, Goals::Safety)];
+        // A replica also takes over from a primary that is only cut off.
+        let has_replica = entry.build(&Scenario::default()).servers() == 2;
+        rows.extend(has_replica.then_some((Question::ServersPartitioned, Goals::Safety)));
+        let failovers = rows.len();
+        rows.extend(scope.loss.map(|loss| match loss {
+            Loss::Server => (Question::ServerLost, Goals::Waits),
+            Loss::Region => (Question::RegionLost, Goals::Waits),
+        }));
+        search(entry, scope, &rows, |found| {
+            let (failovers, waits) = found.rows.split_at(failovers);
+            let outcomes = [false, true].map(|fenced| {
+                let mut all = failovers.iter().map(|row| found.outcome(row, fenced));
+                let worst = all.clone().find(|it| matches!(it, FaultOutcome::Unsafe { .. }));
+                worst.or(all.next()).expect("one row is searched")
+            });
+            let is_served = |it: &Evidence| wait_ms(it).is_some();
+            Self { outcomes, outlives: waits.first().map(is_served), caveats: caveats(entry) }
         })
-    }
-
-    fn outcome(&self, hazard: Hazard, fenced: bool) -> FaultOutcome {
-        match self.search.violation(hazard) {
-            Ok(Some(witness)) => {
-                let only_if_long = !fenced && witness.trial.needs_longer_than(BRIEF);
-                FaultOutcome::Unsafe { run: counterexample(self.entry, &witness), only_if_long }
-            }
-            // A database with a replica promises nothing where a fault might promote the replica. That
-            // is a failover, which has its own outcome. Otherwise the primary acts as a single server.
-            Ok(None)
-                if self.is_database()
-                    && self.search.servers() == 2
-                    && hazard != Hazard::Failover =>
-            {
-                FaultOutcome::Safe
-            }
-            // "Any timing" is more than a search can show, so it also takes the lock's promise.
-            Ok(None) if fenced && self.search.promise(hazard).is_none() => {
-                let fault = format!("{hazard:?}").to_lowercase();
-                let reason = format!("its tokens are not promised to increase across a {fault}");
-                FaultOutcome::NotTested { reason }
-            }
-            // Two servers have no majority, so only the lock's design can rule out a split brain.
-            Ok(None)
-                if hazard == Hazard::Failover
-                    && self.search.servers() == 2
-                    && self.search.promise(hazard).is_none() =>
-            {
-                let reason = "it promises nothing across a failover".to_owned();
-                FaultOutcome::NotTested { reason }
-            }
-            Ok(None) => FaultOutcome::Safe,
-            Err(NotTested(reason)) => FaultOutcome::NotTested { reason },
-        }
-    }
-
-    /// Returns the model check of the guarantee that the lock's safety rests on, if there is one.
-    fn model_check(&self, fenced: bool) -> Option<ModelCheck> {
-        let name = self.entry.product().map_or(self.entry.name(), |product| product.algorithm());
-        let algorithm = program::locks().entry(name).ok()?.description();
-        let models = (algorithm.models)(ModelSize::default());
-        let is_checked = |guarantee: &&Guarantee| {
-            models.iter().any(|model| {
-                model.setting.protocol.name() == name
-                    && model.watch.contains(guarantee)
-                    && !model.breaks.contains(guarantee)
-            })
-        };
-        let guarantees: &[Guarantee] = match fenced {
-            true => &[Guarantee::NoLostUpdate, Guarantee::FencedWrites, Guarantee::TokenOrder],
-            false => &[Guarantee::MutualExclusion],
-        };
-        let guarantee = guarantees.iter().find(is_checked)?.name().to_owned();
-        Some(ModelCheck { command: format!("{} check {name}", program::call()), guarantee })
-    }
-}
-
-pub(super) fn counterexample(lock: &RegisteredLock, witness: &Witness) -> Counterexample {
-    let effect = match witness.guarantee {
-        Guarantee::NoLostUpdate => "an update is lost",
-        _ => "two clients hold the lock",
-    };
-    Counterexample {
-        description: format!("{effect} when {}", witness.trial.describe()),
-        scenario: witness.trial.name(),
-        replay: deployment::replay(lock, witness),
     }
 }

@@ -3,7 +3,7 @@
 use super::answer::{failover_loss, without_a_lock};
 use super::choice::Candidate;
 use super::lock_limits::{FaultOutcome, LockLimits, Safety, TokenKind};
-use super::requirements::{Requirements, WorkloadKind};
+use super::requirements::{Loss, Requirements, WorkloadKind};
 use crate::wording::{duration, list, millis};
 use std::time::Duration;
 
@@ -40,6 +40,10 @@ pub(super) fn describe(needs: &Requirements) -> String {
             format!("Clocks drift by {rate} %")
         }),
         Some(replicas.to_owned()),
+        needs.survives.map(|loss| match loss {
+            Loss::Server => "The lock must survive the loss of a server".to_owned(),
+            Loss::Region => "The lock must survive the loss of a region".to_owned(),
+        }),
         needs.correctness.then(|| storage.to_owned()),
     ];
     sentences.into_iter().flatten().collect::<Vec<_>>().join(". ") + "."

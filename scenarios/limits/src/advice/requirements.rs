@@ -15,6 +15,8 @@ pub struct Requirements {
     pub pause: Duration,
     /// Whether a replica takes over from a failed server. If unknown, both cases must be safe.
     pub replicas: Option<bool>,
+    /// What the lock must keep being granted without.
+    pub survives: Option<Loss>,
     /// Whether the data is in the lock's database, and is written in the locking transaction.
     pub same_database: bool,
     /// Whether the storage rejects stale fencing tokens, on reads and writes.
@@ -30,6 +32,7 @@ impl Default for Requirements {
             workload: None,
             pause: Duration::from_secs(15),
             replicas: None,
+            survives: None,
             same_database: false,
             checks_tokens: false,
             system: Overrides::default(),
@@ -68,4 +71,13 @@ impl WorkloadKind {
             Self::Leader => 30 * 86_400,
         })
     }
+}
+
+/// A part of the system that fails for good.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Loss {
+    /// Any one server.
+    Server,
+    /// All servers of any one region.
+    Region,
 }

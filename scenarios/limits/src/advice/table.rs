@@ -1,9 +1,8 @@
 //! The limits of products and algorithms side by side.
 
-use super::lock_limits::{Counterexample, LockLimits};
+use super::lock_limits::LockLimits;
 use super::measure::{Scope, measure};
-use super::trade_off::ProductEvidence;
-use crate::limits::{Conditions, Hazard, LimitSearch};
+use super::requirements::Loss;
 use locklab_scenarios::deployment::Deployment;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::RegisteredLock;
@@ -59,18 +58,6 @@ impl LimitTable {
         Some(format!("note: {name}: These limits are for {version}; other versions can differ."))
     }
 
-    /// Returns the lowest limit, in milliseconds, that a product's real library or its design sets
-    /// for a fault, and the violation beyond it.
-    pub fn known_limit(
-        lock: &str,
-        hazard: Hazard,
-        overrides: &Overrides,
-    ) -> Option<(u64, Counterexample)> {
-        let entry = program::locks().entry(lock).ok()?;
-        let conditions = Conditions { product_timeouts: true, ..Conditions::from(overrides) };
-        ProductEvidence::of(entry, &conditions)?.lowest_limit(hazard)
-    }
-
     /// Measures the named locks. If there are none, measures the main products on their stock
     /// servers, and the algorithm families.
     pub fn measure(named: &[&'static RegisteredLock], overrides: &Overrides) -> Self {
@@ -78,7 +65,7 @@ impl LimitTable {
         if named.is_empty() {
             return Self::of_all(&deployment);
         }
-        let products = named.par_iter().map(|it| measure(&it.deployed(&deployment), &scope()));
+        let products = named.par_iter().map(|it| measure(&it.deployed(&deployment), &Scope::default()));
         Self { products: products.collect(), algorithms: Vec::new() }
     }
 
@@ -90,7 +77,7 @@ impl LimitTable {
         let mut locks = Vec::from_iter(compared_locks().filter(is_stock));
         locks.sort_by_key(|lock| (lock.description().runs_on.first(), lock.name()));
         let (products, algorithms) = rayon::join(
-            || locks.par_iter().map(|lock| measure(&lock.deployed(deployment), &scope())).collect(),
+            || locks.par_iter().map(|lock| measure(&lock.deployed(deployment), &Scope::default())).collect(),
             || {
                 FAMILIES
                     .par_iter()
@@ -101,26 +88,20 @@ impl LimitTable {
         Self { products, algorithms }
     }
 
-    /// Measures each lock in its deployment. For those that `is_costly` selects, it simulates
-    /// only pauses and the takeover.
-    pub fn of_locks(locks: &[&RegisteredLock], is_costly: fn(&RegisteredLock) -> bool) -> Self {
-        let of_lock = |lock| measure(lock, &Scope { only_pauses: is_costly(lock), ..scope() });
-        Self { products: locks.par_iter().copied().map(of_lock).collect(), algorithms: Vec::new() }
+    /// Measures each lock in its deployment.
+    pub fn of_locks(locks: &[&RegisteredLock]) -> Self {
+        let products = locks.par_iter().map(|lock| measure(lock, &Scope::default()));
+        Self { products: products.collect(), algorithms: Vec::new() }
     }
 }
 
 impl AlgorithmLimits {
     fn of(family: &str, lock: &str, deployment: &Deployment) -> Option<Self> {
         let entry = &program::locks().entry(lock).ok()?.deployed(deployment);
-        let mut scope = Scope { replicas: Some(false), ..scope() };
-        scope.conditions.lease = entry.stated_lease().or(Some(EQUAL_LEASE));
-        let search = LimitSearch::new(entry, &scope.conditions, scope.seeds.clone()).ok()?;
-        let limits = measure(entry, &scope);
-        let outlives_a_server = search.outlives_a_server().ok()?;
+        let lease = entry.stated_lease().unwrap_or(EQUAL_LEASE);
+        let scope = Scope { replicas: Some(false), loss: Some(Loss::Server), ..Scope::default() };
+        let limits = measure(&entry.deployed(&deployment.with_lease(lease)), &scope);
+        let outlives_a_server = limits.outlives_server?;
         Some(Self { family: family.to_owned(), limits, outlives_a_server })
     }
-}
-
-fn scope() -> Scope {
-    Scope::full(Conditions { product_timeouts: true, ..Conditions::default() })
 }

@@ -1,14 +1,14 @@
 //! The tolerated pause and the takeover time, as `lease` and `compare` report them.
 
 use super::design;
-use super::evidence::{self, Finding};
-use super::lock_limits::{Counterexample, FaultOutcome};
-use super::measure::{Scope, counterexample, measure};
-use crate::envelope::{LeaseRow, LeaseTime, MeasuredLease};
-use crate::limits::{Conditions, Hazard, NotTested};
+use super::evidence;
+use super::lease_row::{LeaseRow, LeaseTime};
+use super::lock_limits::{Counterexample, FaultOutcome, LockLimits, Safety};
+use super::measure::{Scope, simulate};
 use crate::wording::{exact_duration, millis};
 use locklab_contract::text::parse_duration;
 use locklab_protocols::profiles::TIMEOUTS;
+use locklab_scenarios::questions::Case;
 use locklab_scenarios::registry::RegisteredLock;
 use locklab_scenarios::scenario::{LEASE, Scenario};
 use std::ops::Range;
@@ -26,29 +26,34 @@ pub struct TradeOff {
 }
 
 impl TradeOff {
-    /// Measures a lock in its deployment. See [`MeasuredLease::of`].
+    /// The longest lease that can be measured.
+    pub const LONGEST: Duration = Duration::from_secs(7 * 86_400);
+
+    /// Measures a lock in its deployment, with this lease.
     ///
     /// # Errors
     ///
-    /// If the lock does not work under these conditions.
-    pub fn measure(
-        lock: &RegisteredLock,
-        conditions: &Conditions,
-        seeds: Range<u64>,
-        fits_job: bool,
-    ) -> Result<Self, NotTested> {
-        let measured = MeasuredLease::of(lock, conditions, seeds, fits_job)?;
-        let mut found = Self {
-            row: LeaseRow::of(lock.name(), &measured),
-            beyond: measured.witness.map(|witness| counterexample(lock, &witness)),
-            is_simulated: true,
-        };
-        let conditions = Conditions { job: Some(measured.job), ..*conditions };
-        if let Some(known) = ProductEvidence::of(lock, &conditions) {
-            found.lower_to(known);
+    /// Returns the reason if the lock does not work with it.
+    pub fn measure(lock: &RegisteredLock, lease: Duration, seeds: Range<u64>) -> Result<Self, String> {
+        let lock = &lock.deployed(&lock.deployment().with_lease(lease));
+        let simulated = simulate(lock, &Scope { only_pauses: true, seeds, ..Scope::default() });
+        if let (Safety::NotTested { reason }, None) = (&simulated.pause, simulated.takeover_ms) {
+            return Err(reason.clone());
         }
-        found.row.replay = found.beyond.as_ref().map(|run| run.replay.clone());
-        Ok(found)
+        let mut limits = simulated.clone();
+        evidence::apply(lock, &mut limits);
+        let beyond = limits.pause.counterexample().cloned();
+        let case = beyond.as_ref().and_then(|run| Case::named(&run.scenario));
+        let row = LeaseRow {
+            protocol: lock.name().to_owned(),
+            lease: millis(lease),
+            tolerates: limits.tolerated_pause(),
+            breaks_at: case.map(|case| case.size()),
+            wait: limits.takeover(),
+            job: Some(limits.job_ms),
+            replay: beyond.as_ref().map(|run| run.replay.clone()),
+        };
+        Ok(Self { row, beyond, is_simulated: limits.pause == simulated.pause })
     }
 
     /// Returns the shortest lease that the servers of a product accept by default.
@@ -84,41 +89,23 @@ impl TradeOff {
             )
         })
     }
-
-    fn lower_to(&mut self, known: ProductEvidence) {
-        if let LeaseTime::Millis(wait) = &mut self.row.wait {
-            *wait = known.takeover_ms.unwrap_or_default().max(*wait);
-        }
-        if let Some((limit, run)) = known.lowest_limit(Hazard::Pause)
-            && self.row.tolerates.millis().is_none_or(|own| limit < own)
-        {
-            self.row.tolerates = LeaseTime::Millis(limit);
-            self.beyond = Some(run);
-            self.is_simulated = false;
-        }
-    }
 }
 
-/// What the real library and the design of a product add to its simulation.
-pub(super) struct ProductEvidence {
-    takeover_ms: Option<u64>,
-    findings: Vec<Finding>,
-}
-
-impl ProductEvidence {
-    /// Returns `None` if the lock is not a product, or if its job does not finish.
-    pub(super) fn of(lock: &RegisteredLock, conditions: &Conditions) -> Option<Self> {
-        let product = lock.product()?;
-        let scope = Scope { only_pauses: true, ..Scope::full(conditions.for_lock(lock)) };
-        let limits =
-            Some(measure(lock, &scope)).filter(|it| it.fault_free == FaultOutcome::Safe)?;
-        let findings = evidence::findings(product, &scope.conditions, &limits);
-        Some(Self { takeover_ms: limits.takeover_ms, findings })
+impl LockLimits {
+    pub(super) fn tolerated_pause(&self) -> LeaseTime {
+        match self.pause {
+            Safety::Safe { .. } => LeaseTime::ForEver,
+            Safety::SafeUpTo { pause_ms, .. } => LeaseTime::Millis(pause_ms),
+            Safety::Unsafe { .. } => LeaseTime::Millis(0),
+            Safety::NotTested { .. } => LeaseTime::NotTested,
+        }
     }
 
-    /// Returns the lowest limit for a fault, in milliseconds, and the violation beyond it.
-    pub(super) fn lowest_limit(self, hazard: Hazard) -> Option<(u64, Counterexample)> {
-        let findings = self.findings.into_iter().filter(|finding| finding.hazard == hazard);
-        findings.min_by_key(|it| it.tolerated_ms).map(|it| (it.tolerated_ms, it.run))
+    pub(super) fn takeover(&self) -> LeaseTime {
+        match self.takeover_ms {
+            Some(wait) => LeaseTime::Millis(wait),
+            None if matches!(self.fault_free, FaultOutcome::NotTested { .. }) => LeaseTime::NotTested,
+            None => LeaseTime::ForEver,
+        }
     }
 }

@@ -3,9 +3,9 @@
 //! Each is a scenario in `validation/counterexamples/`, or a trial that needs a rare seed. `run`
 //! accepts both by name.
 
-use super::Hazard;
 use super::measured::Violation;
 use super::trial::Trial;
+use locklab_scenarios::questions::Question;
 use locklab_scenarios::scenario::Scenario;
 use locklab_validation::counterexamples;
 
@@ -15,7 +15,7 @@ pub struct KnownViolation {
     /// The product. Its pair names the library that shows the violation.
     pub product: &'static str,
     /// The kind of fault.
-    pub hazard: Hazard,
+    pub row: Question,
     /// The lease in milliseconds, if the product has one.
     pub lease_ms: Option<u64>,
     /// The name of the scenario, and its text unless it is a trial.
@@ -30,7 +30,7 @@ pub struct KnownViolation {
 pub const VIOLATIONS: [KnownViolation; 8] = [
     KnownViolation {
         product: "postgres",
-        hazard: Hazard::Partition,
+        row: Question::HolderPartitioned,
         lease_ms: None,
         file: counterexamples::POSTGRES_PARTITION_AT_GRANT,
         seed: 1,
@@ -40,7 +40,7 @@ pub const VIOLATIONS: [KnownViolation; 8] = [
     },
     KnownViolation {
         product: "kazoo",
-        hazard: Hazard::Restart,
+        row: Question::ServerRestarts,
         lease_ms: Some(10_000),
         file: counterexamples::KAZOO_OUTAGE,
         seed: 1,
@@ -50,7 +50,7 @@ pub const VIOLATIONS: [KnownViolation; 8] = [
     },
     KnownViolation {
         product: "etcd-mutex",
-        hazard: Hazard::Partition,
+        row: Question::HolderPartitioned,
         lease_ms: Some(60_000),
         file: counterexamples::ETCD_MUTEX_LATE_GRANT,
         seed: 2,
@@ -60,7 +60,7 @@ pub const VIOLATIONS: [KnownViolation; 8] = [
     },
     KnownViolation {
         product: "etcd-mutex",
-        hazard: Hazard::Pause,
+        row: Question::HolderPauses,
         lease_ms: Some(60_000),
         file: counterexamples::ETCD_MUTEX_SHORT_PAUSE,
         seed: 1,
@@ -70,7 +70,7 @@ pub const VIOLATIONS: [KnownViolation; 8] = [
     },
     KnownViolation {
         product: "client-go",
-        hazard: Hazard::Partition,
+        row: Question::HolderPartitioned,
         lease_ms: Some(15_000),
         file: counterexamples::CLIENT_GO_LATE_ELECTION,
         seed: 2,
@@ -80,7 +80,7 @@ pub const VIOLATIONS: [KnownViolation; 8] = [
     },
     KnownViolation {
         product: "redis-py",
-        hazard: Hazard::Partition,
+        row: Question::HolderPartitioned,
         lease_ms: Some(10_000),
         file: counterexamples::REDIS_PY_LATE_GRANT,
         seed: 2,
@@ -90,7 +90,7 @@ pub const VIOLATIONS: [KnownViolation; 8] = [
     },
     KnownViolation {
         product: "redsync",
-        hazard: Hazard::Failover,
+        row: Question::ServerLost,
         lease_ms: Some(8_000),
         file: counterexamples::REDSYNC_ONE_SERVER_VANISHES,
         seed: 1,
@@ -100,7 +100,7 @@ pub const VIOLATIONS: [KnownViolation; 8] = [
     },
     KnownViolation {
         product: "redisson",
-        hazard: Hazard::Pause,
+        row: Question::HolderPauses,
         lease_ms: Some(30_000),
         file: (
             "limit-pause-19249-job-3600000-request-10063-late-34299-rival-5060-until-69519-lease-30000",

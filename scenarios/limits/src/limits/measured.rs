@@ -1,8 +1,10 @@
 //! The limits of real libraries, as `locklab-dev validate --limits` stores them.
 
-use super::{Conditions, Hazard, LibrarySearch, NotTested, Witness};
+use crate::advice::effect;
 use crate::validation::Pair;
-use locklab_contract::contract::Guarantee;
+use crate::wording::millis;
+use locklab_scenarios::questions::{Case, Evidence, Goals, Question, Setup, Stall, Subject, Task};
+use locklab_scenarios::scenario::{Overrides, Scenario};
 use locklab_scenarios::registry::RegisteredLock;
 use locklab_sim::runs_are_stopped;
 use serde::{Deserialize, Serialize};
@@ -11,12 +13,23 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 /// The faults that are measured, by their names in the file.
-pub(crate) const FAULTS: [(&str, Hazard); 4] = [
-    ("pause", Hazard::Pause),
-    ("partition", Hazard::Partition),
-    ("restart", Hazard::Restart),
-    ("failover", Hazard::Failover),
+pub(crate) const FAULTS: [(&str, Question); 4] = [
+    ("pause", Question::HolderPauses),
+    ("partition", Question::HolderPartitioned),
+    ("restart", Question::ServerRestarts),
+    ("failover", Question::ServerLost),
 ];
+
+/// The longest fault for a lock without a lease. Linux abandons a connection after 15.4 minutes
+/// without an acknowledgement.
+const LONGEST_WITHOUT_LEASE: Duration = Duration::from_secs(1020);
+
+/// The effort of the search on each seed.
+const EFFORT: u64 = 40;
+
+/// The reason why a library has no measurement.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct NotTested(pub String);
 
 static BUILT_IN: LazyLock<Vec<Measurement>> = LazyLock::new(|| {
     serde_json::from_str(locklab_validation::LIMITS).expect("the built-in measurements are tested")
@@ -132,27 +145,32 @@ impl Measurement {
         servers: usize,
         progress: impl Fn(&str),
     ) -> Result<Self, NotTested> {
-        let conditions = Conditions { lease: Some(pair.lease), ..Conditions::default() };
-        // A run on a cluster is expensive, and the setup with one server has covered every boundary.
-        let search = LibrarySearch::new(entry, &conditions, 1..2)?.thinned();
-        for member in search.placements() {
-            progress(&format!("a holder uses {member}"));
-        }
-        let mut faults = BTreeMap::new();
-        for (name, hazard) in FAULTS {
-            if hazard == Hazard::Failover && servers == 1 {
-                continue;
-            }
+        let lasts = entry.build(&Scenario::default()).semantics().keeps_until_released;
+        let pause = lasts.then_some(LONGEST_WITHOUT_LEASE);
+        let entry = &entry.deployed(&Overrides { lease: Some(pair.lease), pause, ..Overrides::default() }.into());
+        let setup = Setup::of(entry, Scenario::default()).with_job(crate::advice::default_job(entry));
+        let subject = Subject::new(entry, &setup);
+        // On a cluster, the seed decides through which member the holder works.
+        let search = |row, goals| {
+            let found = (1..=servers.min(3) as u64).map(|seed| {
+                subject.search(row, Task { seed, effort: EFFORT, goals }, &|| !runs_are_stopped())
+            });
+            found.fold(subject.untested(row), Evidence::and)
+        };
+        let crashes = search(Question::HolderCrashes, Goals::Waits);
+        let (mut faults, mut runs) = (BTreeMap::new(), crashes.runs);
+        for (name, row) in FAULTS.into_iter().filter(|(_, it)| *it != Question::ServerLost || servers > 1) {
             progress(name);
-            match search.limit(hazard) {
-                Ok(limit) => {
-                    let tolerated_ms = limit.tolerated.map_or(0, millis);
-                    let witness = limit.witness.as_ref().map(Violation::of);
-                    faults.insert(name.to_owned(), MeasuredFault { tolerated_ms, witness });
-                }
-                Err(why) if runs_are_stopped() => return Err(why),
-                Err(why) => progress(&format!("{name}: no result: {why}")),
+            let evidence = search(row, Goals::Safety);
+            runs += evidence.runs;
+            match MeasuredFault::of(&evidence) {
+                Some(fault) => drop(faults.insert(name.to_owned(), fault)),
+                None => progress(&format!("{name}: no result")),
             }
+        }
+        if runs_are_stopped() || crashes.stall.is_none() {
+            let why = if runs_are_stopped() { "the search was interrupted" } else { "the lock is never granted" };
+            return Err(NotTested(why.to_owned()));
         }
         Ok(Self {
             product: pair.product.clone(),
@@ -161,31 +179,28 @@ impl Measurement {
             servers,
             arguments: arguments(pair),
             lease_ms: millis(pair.lease),
-            job_ms: millis(search.job()),
-            runs: search.runs(),
-            takeover_ms: search.takeover().map(millis),
+            job_ms: subject.max_job_ms(),
+            runs,
+            takeover_ms: crashes.stall.and_then(|it| if let Stall::Millis(wait) = it.result { Some(wait) } else { None }),
             faults,
         })
     }
 }
 
-impl Violation {
-    fn of(Witness { trial, seed, guarantee }: &Witness) -> Self {
-        let effect = match guarantee {
-            Guarantee::NoLostUpdate => "an update is lost",
-            _ => "two clients hold the lock",
+impl MeasuredFault {
+    /// Returns `None` if there is no violation, and over a quarter of the runs have no verdict.
+    fn of(evidence: &Evidence) -> Option<Self> {
+        let Some((harm, limit)) = evidence.unfenced.harm.as_ref().zip(evidence.unfenced.limit.as_ref()) else {
+            let is_tested = evidence.affected_runs > 0 && evidence.inconclusive_runs * 4 <= evidence.runs;
+            return is_tested.then_some(Self { tolerated_ms: evidence.reach?, witness: None });
         };
-        let heals = trial.is_longer_than(Duration::ZERO);
-        Self {
-            scenario: trial.name(),
-            seed: *seed,
-            description: format!("{effect} when {}", trial.describe()),
-            size_ms: if heals { millis(trial.size) } else { 0 },
-            job_ms: millis(trial.timing.job.min(trial.timing.until.unwrap_or(Duration::MAX))),
-        }
+        let witness = Violation {
+            scenario: harm.run.scenario.clone(),
+            seed: harm.run.seed,
+            description: format!("{} when {}", effect(harm.result), limit.faults),
+            size_ms: limit.breaks_at,
+            job_ms: Case::named(&harm.run.scenario)?.job_ms(),
+        };
+        Some(Self { tolerated_ms: limit.tolerated, witness: Some(witness) })
     }
-}
-
-fn millis(time: Duration) -> u64 {
-    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }

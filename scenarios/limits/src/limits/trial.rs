@@ -1,6 +1,8 @@
-//! One fault at one timing, as a scenario whose name is enough to rebuild it.
+//! Reads the `limit-...` names with which stored measurements and reports refer to their runs.
 
-use super::Conditions;
+mod environment;
+
+use environment::Conditions;
 use locklab_contract::contract::{Fencing, Trigger};
 use locklab_contract::id::{ClientId, ServerId};
 use locklab_contract::text::SignedDuration;
@@ -21,16 +23,16 @@ use std::time::Duration;
 const PREFIX: &str = "limit-";
 
 /// The client that holds the lock when the fault is injected. All others are waiters.
-pub(super) const HOLDER: ClientId = ClientId(1);
+const HOLDER: ClientId = ClientId(1);
 
 /// When the holder requests the lock. The servers have elected a leader by then.
-pub(super) const START: Duration = Duration::from_secs(5);
+const START: Duration = Duration::from_secs(5);
 
 /// The setting that makes a workload roll out new versions.
-pub(super) const ROLLOUT_EVERY: &str = "rollout_every";
+const ROLLOUT_EVERY: &str = "rollout_every";
 
 /// The longest time in a trial. Sums of such times still fit a scenario.
-pub(super) const MAX_TIME: Duration = Duration::from_secs(3650 * 86_400);
+const MAX_TIME: Duration = Duration::from_secs(3650 * 86_400);
 
 /// The number of waiters in a crowd.
 const CROWD: usize = 8;
@@ -44,7 +46,7 @@ const SECOND: Duration = Duration::from_secs(1);
 
 /// A fault together with its target.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Injection {
+enum Injection {
     Nothing,
     Pause,
     HolderLoss,
@@ -68,12 +70,6 @@ pub(super) enum Injection {
     ServerClockJump,
     ClientClockJump,
     Rollout,
-}
-
-impl Injection {
-    pub(super) fn is_restart(self) -> bool {
-        matches!(self, Self::LeaderRestart | Self::QuorumRestart | Self::FullRestart)
-    }
 }
 
 /// The name and description of each injection. `{}` stands for its size.
@@ -117,46 +113,46 @@ const INJECTIONS: [(Injection, &str, &str); 23] = [
 
 /// When everything happens in a trial. All values are true time, whatever the clock drift.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(super) struct Timing {
+struct Timing {
     /// The length of the holder's critical section.
-    pub(super) job: Duration,
+    job: Duration,
     /// The time from the grant to the fault; `None` for the holder's last check before its write.
-    pub(super) offset: Option<Duration>,
+    offset: Option<Duration>,
     /// If set, the fault begins this long after the holder's request instead, and delays its grant.
-    pub(super) request: Option<Duration>,
+    request: Option<Duration>,
     /// If set, the holder runs two critical sections, each after this idle time, and the fault
     /// falls in the second. This ages a session without making the job longer.
-    pub(super) idle: Option<Duration>,
+    idle: Option<Duration>,
     /// An additional pause between the holder's check and its write.
-    pub(super) stall: Option<Duration>,
+    stall: Option<Duration>,
     /// When the waiter arrives that queues or polls throughout the fault.
-    pub(super) early: Option<Duration>,
+    early: Option<Duration>,
     /// Whether several waiters arrive early, so that one of them polls at the right moment.
-    pub(super) crowd: bool,
+    crowd: bool,
     /// The job of each early waiter, if it does not release the lock at once.
-    pub(super) queued_job: Option<Duration>,
+    queued_job: Option<Duration>,
     /// When the waiter arrives that is just in time for the end of the fault.
-    pub(super) late: Option<Duration>,
+    late: Option<Duration>,
     /// When a waiter arrives that keeps the lock until the late one arrives.
-    pub(super) successor: Option<Duration>,
+    successor: Option<Duration>,
     /// When a waiter arrives that runs the holder's job again and again.
-    pub(super) rival: Option<Duration>,
+    rival: Option<Duration>,
     /// When the run ends, even if the holder's job has not.
-    pub(super) until: Option<Duration>,
+    until: Option<Duration>,
     /// The target of a single-server fault, if it is not the first server.
-    pub(super) server: Option<ServerId>,
+    server: Option<ServerId>,
     /// Whether idle clients complete the cluster of a lock that has no servers.
-    pub(super) peers: bool,
+    peers: bool,
 }
 
 /// A holder, its waiters, and one fault of a given size at a given timing.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Trial {
-    pub(super) injection: Injection,
+    injection: Injection,
     /// The fault's duration or distance. For a permanent fault, how long the run continues.
-    pub(super) size: Duration,
-    pub(super) timing: Timing,
-    pub(super) conditions: Conditions,
+    size: Duration,
+    timing: Timing,
+    conditions: Conditions,
 }
 
 impl Trial {
@@ -192,7 +188,6 @@ impl Trial {
         let drift = values.get("ppm").map(|ppm| (*ppm).min(Percent::ALL.ppm() - 1));
         let conditions = Conditions {
             lease: time("lease"),
-            job: None,
             round_trip: values.get("rttus").map(|us| Duration::from_micros(*us).min(MAX_TIME)),
             clock_rate: drift.map(|ppm| Percent::from_ppm(ppm).to_field()),
             product_timeouts: values.contains_key("defaults"),
@@ -272,21 +267,9 @@ impl Trial {
         }
     }
 
-    /// Returns how long the holder is paused in addition to the fault, if it is.
-    pub(crate) fn stall(&self) -> Option<Duration> {
-        self.timing.stall
-    }
-
     /// Returns true if the fault heals by itself, and lasts longer than this.
     pub fn is_longer_than(&self, time: Duration) -> bool {
         self.size > time && self.entry().2.contains("{}")
-    }
-
-    /// Returns true if no fault that lasts only this long can have the same effect. TCP doubles its
-    /// retransmission timeout, so a partition can hold back a grant for twice its own length.
-    pub(crate) fn needs_longer_than(&self, time: Duration) -> bool {
-        let is_cut = matches!(self.injection, Injection::HeldGrant | Injection::HolderCut);
-        self.is_longer_than(if is_cut && self.is_during_acquire() { time * 2 } else { time })
     }
 
     /// The search of a library has no early waiter, and times every fault from the request.

@@ -1,5 +1,4 @@
 //! The slow tests. Run them with `cargo thorough`.
 
-mod envelope;
 mod load;
 mod measurements;

@@ -18,8 +18,8 @@ impl Plan {
     pub(super) fn limits(&self) -> Option<LimitTable> {
         match self.scope {
             _ if self.shard.is_some_and(|shard| shard.number > 1) => None,
-            Scope::Scenarios => None,
-            Scope::Table | Scope::ManyLocks => questions::limits(&self.registry),
+            Scope::Scenarios | Scope::Table => None,
+            Scope::ManyLocks => questions::limits(&self.registry),
             Scope::AllLocks => Some(LimitTable::of_all(self.registry.deployment())),
         }
     }
@@ -63,20 +63,15 @@ impl Plan {
         let registry = &self.registry;
         let rows = &Setup::new(Scenario::default(), registry.entries()[0].deployment()).rows();
         let plan = questions::Plan {
-            report,
+            seeds: report.seeds,
+            shard: report.shard,
+            calls: report.calls(),
             registry,
             rows,
             required: &self.required.0,
             quiet: self.quiet,
         };
-        let costly = registry.entries().iter().filter(|lock| questions::has_costly_limits(lock));
-        let costly = costly.map(|lock| {
-            format!(
-                "The search for the limits of {} tried only pauses, because its lease is long.",
-                lock.name()
-            )
-        });
-        let shortcuts = self.shortcuts.iter().cloned().chain(costly).collect();
+        let shortcuts = self.shortcuts.clone();
         Ok(Searches { sweep: self.sweep.clone(), shortcuts, ..plan.run(wants_stories, stop)? })
     }
 

@@ -50,31 +50,14 @@ impl Run {
         }
         note(self.quiet, &format!("looking for the worst run in which {}", question.clause()));
         let answer = questions::answer(question, registry, self.quiet)?;
-        let safety = if objective == Objective::Fenced { answer.fenced } else { answer.unfenced };
-        let example = match objective {
-            Objective::Stall => answer.stall.map(|stall| {
-                note(self.quiet, &describe(&stall, &registry.entries()[0]));
-                Example::Run(stall.run)
-            }),
-            Objective::Unfenced | Objective::Fenced => safety.example(),
-        };
-        match example {
-            Some(Example::Run(run)) => {
-                let origin = Case::named(&run.scenario).map(|case| case.question());
-                if let Some(included) = origin.filter(|origin| *origin != question) {
-                    note(
-                        self.quiet,
-                        &format!(
-                            "the worst run is one of `{}`, which this row includes",
-                            included.name()
-                        ),
-                    );
-                }
-                Ok(Some((run.scenario, run.seed)))
-            }
+        if let Some(stall) = answer.stall.as_ref().filter(|_| objective == Objective::Stall) {
+            note(self.quiet, &describe(stall, &registry.entries()[0]));
+        }
+        match answer.example(objective) {
+            Some(Example::Run(run)) => Ok(Some((run.scenario, run.seed))),
             Some(Example::Known(run)) => {
                 let text = format!(
-                    "The search of this row did not find this result for {lock}, but {}:",
+                    "The simulation of {lock} does not show this result, but {}:",
                     run.description
                 );
                 output::print(&format!("{}\n  {}\n", terminal.wrap(&text, 0), run.replay));
@@ -82,7 +65,7 @@ impl Run {
             }
             None => Err(CliError::Asked(format!(
                 "`{lock}` has no run for `{row}`, because its cell is \"{}\"; name another row",
-                safety.words()
+                answer.text(objective)
             ))),
         }
     }
@@ -91,15 +74,15 @@ impl Run {
 fn describe(stall: &Worst<Stall>, lock: &RegisteredLock) -> String {
     match stall.result {
         Stall::Millis(millis) => format!(
-            "the longest wait is {} longer than without faults; `--everything` shows every wait",
+            "no waiting client is served for {}; `--everything` shows every wait",
             span(Duration::from_millis(millis))
         ),
-        Stall::Endless => {
+        Stall::UntilHealed | Stall::Endless => {
             let setup = Setup::of(lock, Scenario::default());
             let pending = Subject::new(lock, &setup).pending_requests(&stall.run);
             let clients = pending.iter().map(|(client, since)| format!("{client} since {since}"));
             format!(
-                "still waiting at the end of this run: {}; `--everything --from TIME` shows their messages",
+                "still waiting when the faults are healed: {}; `--everything --from TIME` shows their messages",
                 Vec::from_iter(clients).join(", ")
             )
         }

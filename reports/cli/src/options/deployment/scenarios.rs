@@ -6,7 +6,6 @@ use crate::options::overrides::{fits_locks, no_lease, unfit};
 use crate::output;
 use locklab_limits::advice::find_failure_mode;
 use locklab_limits::deployment::{describe, options};
-use locklab_limits::envelope::ScalableFault;
 use locklab_limits::limits::Trial;
 use locklab_scenarios::questions::{self, COST, Case, Setup};
 use locklab_scenarios::registry::{RegisteredLock, Registry};
@@ -118,7 +117,7 @@ fn moved(scenario: Scenario, call: &str, registry: &Registry) -> Scenario {
         locklab_comparison::costs::scenario(&Setup::new(scenario, deployment))
     } else if let Some(resized) = locklab_comparison::fixed::find(call, numbers.lease) {
         deployment.apply(Scenario { expect: scenario.expect, ..resized })
-    } else if ScalableFault::find(call).or_else(|| find_failure_mode(call)).is_some() {
+    } else if find_failure_mode(call).is_some() {
         deployment.apply_with(scenario, Overrides::put_into_worst_case)
     } else {
         deployment.apply(scenario)

@@ -1,32 +1,27 @@
 //! The lock settings, the network and the clocks of a trial.
 
-use super::Conditions;
-use super::trial::{HOLDER, Injection, Trial};
+use super::{HOLDER, Injection, Trial};
 use locklab_contract::text::percent::Percent;
 use locklab_protocols::profiles::TIMEOUTS;
-use locklab_scenarios::deployment::{Deployment, delays};
-use locklab_scenarios::registry::RegisteredLock;
+use locklab_scenarios::deployment::Deployment;
 use locklab_scenarios::scenario::Scenario;
 use locklab_sim::fault::{Target, Targets};
 use locklab_sim::network::{Delay, Link, Network};
 use std::time::Duration;
 
-impl Conditions {
-    /// Returns these conditions, combined with the settings in the lock's name and its deployment.
-    #[must_use]
-    pub(crate) fn for_lock(&self, entry: &RegisteredLock) -> Self {
-        let deployment = entry.deployment();
-        let longest = deployment.network().map(|network| delay_range(network).1);
-        let round_trip = longest.map(|delay| Duration::from_micros(delay.as_micros() as u64 * 2));
-        Self {
-            lease: entry.preset_lease().or(self.lease).or_else(|| entry.stated_lease()),
-            job: self.job.or(deployment.job()),
-            round_trip: round_trip.or(self.round_trip).or(deployment.numbers().round_trip),
-            clock_rate: self.clock_rate.or(deployment.numbers().clock_rate),
-            ..*self
-        }
-    }
+/// The system of a trial.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct Conditions {
+    pub(super) lease: Option<Duration>,
+    pub(super) round_trip: Option<Duration>,
+    /// The holder's clock is slow by this much, and all others are fast.
+    pub(super) clock_rate: Option<u32>,
+    /// Whether a product runs with its own default timeouts, rather than the common ones.
+    pub(super) product_timeouts: bool,
+    pub(super) fenced: bool,
+}
 
+impl Conditions {
     /// Returns the shortest and the longest delay of a message.
     pub(super) fn delays(&self) -> (Duration, Duration) {
         let default = (Duration::from_millis(1), Duration::from_millis(10));
@@ -84,10 +79,4 @@ impl Trial {
 
 fn link(from: Targets, to: Targets, delay: Delay) -> Link {
     Link { from, to, delay, loss_percent: 0, duplicate_percent: 0 }
-}
-
-/// Returns a short delay of a network, and its longest.
-pub(super) fn delay_range(network: &Network) -> (Duration, Duration) {
-    let shortest = delays(network).map(Delay::plain).min().unwrap_or_default();
-    (shortest, delays(network).map(Delay::longest).max().unwrap_or_default())
 }

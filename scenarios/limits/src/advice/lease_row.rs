@@ -1,7 +1,6 @@
 //! The result for one lease, as reports store it.
 
-use super::{LeaseCost, MeasuredLease};
-use crate::wording::{duration, millis};
+use crate::wording::duration;
 use serde::{Deserialize, Serialize};
 
 /// The benefit and the cost of one lease with one lock. All times are in milliseconds.
@@ -58,26 +57,5 @@ impl LeaseTime {
             Self::ForEver => "forever".to_owned(),
             Self::NotTested => "not tested".to_owned(),
         }
-    }
-}
-
-impl LeaseRow {
-    /// Returns the row of a lock, without its replay command.
-    pub(crate) fn of(protocol: &str, measured: &MeasuredLease) -> Self {
-        let found = &measured.trade_off;
-        let tolerates = match (found.pause.tolerates, found.pause.breaks_at) {
-            _ if found.pause.stuck => LeaseTime::NotTested,
-            // Tolerating a pause of no length shows nothing.
-            (None | Some(0), None) => LeaseTime::NotTested,
-            (Some(u64::MAX), None) => LeaseTime::ForEver,
-            (held, _) => LeaseTime::Millis(held.unwrap_or_default()),
-        };
-        let wait = match found.wait {
-            LeaseCost::AtWorst(wait) => LeaseTime::Millis(millis(wait)),
-            LeaseCost::InVain => LeaseTime::ForEver,
-        };
-        let (protocol, breaks_at) = (protocol.to_owned(), found.pause.breaks_at);
-        let (lease, job) = (millis(found.lease), Some(millis(measured.job)));
-        Self { protocol, lease, tolerates, breaks_at, wait, job, replay: None }
     }
 }

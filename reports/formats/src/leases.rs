@@ -1,7 +1,7 @@
 //! The lease trade-off report, as text and as JSON (`locklab/leases/1`).
 
 use crate::advice::wording::DELAYED_WRITES;
-use locklab_limits::envelope::{LeaseRow, LeaseTime};
+use locklab_limits::advice::{LeaseRow, LeaseTime};
 use locklab_limits::wording::{duration, exact_duration, millis};
 use locklab_scenarios::gap::Gap;
 use locklab_text::terminal::{Terminal, TextStyle};

@@ -1,16 +1,32 @@
-//! What a report knows about a row besides its search: fixed scenarios, and the limits, which
-//! include the violations of real products. These can make a cell worse, but never safe.
+//! The answers of the reports of earlier releases, whose searches measured no amounts. Their fixed
+//! scenarios and their limits can make a cell worse, but never safe.
 
 use super::{Answer, Example, Safety};
 use crate::report::{Report, ReportCell, ReportScenario};
 use locklab_contract::contract::Guarantee;
-use locklab_limits::advice::{Column, Counterexample, FaultOutcome, LockLimits};
+use locklab_limits::advice::{Column, Counterexample, FaultOutcome, JobOutcome, LockLimits};
 use locklab_limits::limits::Trial;
-use locklab_scenarios::questions::{Harm, JobOutcome, Question, RunId};
+use locklab_scenarios::questions::{Harm, Question, RunId};
 use std::time::Duration;
 
+/// Adds what else a report knows to the answer of its searches, if it has any.
+pub(super) fn answer(report: &Report, lock: &str, row: Question, searched: Option<Answer>) -> Answer {
+    let mut answer = searched.unwrap_or_else(|| without_search(report, lock, row));
+    let column = report.searches.as_ref().and_then(|searches| searches.columns.get(lock));
+    add_violations(report, lock, column, row, &mut answer);
+    answer
+}
+
+impl Safety {
+    fn worsen(&mut self, other: Self) {
+        if *self != Self::NoTokens && other.harm() > self.harm() {
+            *self = other;
+        }
+    }
+}
+
 /// Returns the answer of a report that has no searches, before its violations are added.
-pub(super) fn without_search(report: &Report, lock: &str, row: Question) -> Answer {
+fn without_search(report: &Report, lock: &str, row: Question) -> Answer {
     let cells = fixed_cells(report, lock, row);
     let safety = |guarantee: Guarantee| {
         let has_held =
@@ -21,12 +37,16 @@ pub(super) fn without_search(report: &Report, lock: &str, row: Question) -> Answ
         unfenced: safety(Guarantee::MutualExclusion),
         fenced: safety(Guarantee::TokenOrder),
         stall: None,
-        is_thorough: false,
+        question: row,
+        survival: None,
+        typical_stall: None,
+        starves: false,
+        reach: None,
     }
 }
 
 /// Replaces each result that is better than a violation elsewhere in the report.
-pub(super) fn add_violations(
+fn add_violations(
     report: &Report,
     lock: &str,
     column: Option<&Column>,
@@ -41,13 +61,13 @@ pub(super) fn add_violations(
         let Some((guarantee, seed)) = guarantee.zip(cell.first_broken_seed) else { continue };
         let run = Example::Run(RunId { scenario: scenario.call.clone(), seed });
         if let Some(harm) = Harm::unfenced(guarantee) {
-            answer.unfenced.worsen(Safety::Unsafe(harm, run.clone()));
+            answer.unfenced.worsen(Safety::Unsafe(harm, run.clone(), None));
         }
         // Without tokens, a fenced storage accepts everything.
         let is_fenced =
             scenario.fencing == "reads-and-writes" && answer.fenced != Safety::NotTested;
         if let Some(harm) = Harm::fenced(guarantee, is_fenced) {
-            answer.fenced.worsen(Safety::Unsafe(harm, run));
+            answer.fenced.worsen(Safety::Unsafe(harm, run, None));
         }
     }
     let mut limits = report.limits.iter().flat_map(|table| &table.products);
@@ -61,7 +81,7 @@ fn violation_of_column(column: &Column, row: Question) -> Option<Safety> {
     match row {
         Question::NoFault => {
             let job = column.job.as_ref().filter(|job| job.outcome == JobOutcome::Overlaps);
-            job.map(|job| Safety::Unsafe(Harm::TwoHolders, Example::Run(job.run.clone())))
+            job.map(|job| Safety::Unsafe(Harm::TwoHolders, Example::Run(job.run.clone()), None))
         }
         Question::HolderPauses if !column.tolerates_pauses() => {
             column.beyond.as_ref().map(known_violation)
@@ -72,7 +92,7 @@ fn violation_of_column(column: &Column, row: Question) -> Option<Safety> {
 
 fn known_violation(run: &Counterexample) -> Safety {
     let harm = Trial::find(&run.scenario).map_or(Harm::TwoHolders, |trial| trial.harm());
-    Safety::Unsafe(harm, Example::Known(run.clone()))
+    Safety::Unsafe(harm, Example::Known(run.clone()), None)
 }
 
 /// Returns the verdicts of the scenarios in which the row's fault took effect. With overrides there
@@ -138,7 +158,7 @@ fn add_limits(limits: &LockLimits, column: Option<&Column>, row: Question, answe
     }
     let fenced = limits.with_fencing.as_ref().and_then(|safety| safety.counterexample());
     if let Some(run) = fenced.filter(|run| has_fault(run)) {
-        let lost = Safety::Unsafe(Harm::LostUpdate, Example::Known(run.clone()));
+        let lost = Safety::Unsafe(Harm::LostUpdate, Example::Known(run.clone()), None);
         answer.unfenced.worsen(lost.clone());
         answer.fenced.worsen(lost);
     }

@@ -1,3 +1,0 @@
-#![no_main]
-
-locklab_fuzz::fuzz!(envelope_state);

@@ -1,0 +1,234 @@
+//! Finds the fewest and smallest faults that lose data.
+//!
+//! The row's own fault is tried first, and then with one more fault and with two. An aim matters only
+//! if it does harm below the best size so far, so most aims take one or two runs.
+
+use super::Question;
+use super::aims::Aim;
+use super::case::Case;
+use super::evidence::{Companion, Harm, Limit, Worst};
+use super::search::{Goals, Search};
+use super::step::Action;
+use super::subject::Subject;
+use super::trial::{Trial, Until};
+use locklab_contract::contract::{Guarantee, Promise, Trigger};
+
+/// A harm that needs a window shorter than this is a race.
+const RACE_MS: u64 = 100;
+
+/// The number of aims that test a promise of safety with fencing. The runs without it test the tokens.
+const PROMISED_AIMS: usize = 4;
+
+/// A size that stands for every size of a fault.
+const ANY_MS: u64 = 30 * 86_400_000;
+
+impl Subject<'_> {
+    /// Returns the promise of a guarantee that covers every fault of a row, if the lock makes one.
+    pub fn promise_for(&self, question: Question, guarantee: Guarantee, is_fenced: bool) -> Option<Promise> {
+        let search = Search::unstarted(self, question);
+        search.promise(&search.aims(), guarantee, is_fenced).cloned()
+    }
+}
+
+impl<'a> Search<'a> {
+    fn promise(&self, aims: &[Aim], guarantee: Guarantee, is_fenced: bool) -> Option<&'a Promise> {
+        let subject = self.space.subject;
+        let size = match self.space.question {
+            Question::NoFault => subject.stated_or_any_job_ms(),
+            Question::ClocksDrift => subject.reach(Question::ClocksDrift),
+            _ => ANY_MS,
+        };
+        let mut scenarios = aims.iter().map(|it| Case { is_fenced, ..it.sized(size, subject) }.unnamed(subject.setup));
+        let first = subject.promise(guarantee, &scenarios.next()?)?;
+        scenarios.all(|it| subject.promises(guarantee, &it)).then_some(first)
+    }
+
+    /// Measures the limits without fencing and with it.
+    pub(super) fn find_harms(&mut self) {
+        let aims = self.aims();
+        let mut accompanied = None;
+        for is_fenced in [false, true] {
+            let is_promised = self.promise(&aims, Guarantee::NoLostUpdate, is_fenced).is_some();
+            // A real library gets too few runs to confirm what its adapter declares.
+            let is_confirmed = is_promised && !self.space.subject.lock.host().is_slow();
+            let Some(safety) = self.safety(is_fenced) else { continue };
+            safety.exceeds_promises = !is_confirmed;
+            let most = if is_promised && is_fenced { PROMISED_AIMS } else { aims.len() };
+            self.try_aims(&aims[..most.min(aims.len())], is_fenced);
+            for faults in 0..2 {
+                if !is_promised && self.limit(is_fenced).is_none() && self.evidence.affected_runs > 0 {
+                    let levels = accompanied.get_or_insert_with(|| self.accompanied(&aims));
+                    self.try_aims(&levels[faults], is_fenced);
+                }
+            }
+            self.try_random_harms(is_fenced);
+        }
+    }
+
+    pub(super) fn limit(&mut self, is_fenced: bool) -> Option<Limit> {
+        self.safety(is_fenced)?.limit.clone()
+    }
+
+    fn try_aims(&mut self, aims: &[Aim], is_fenced: bool) {
+        let (subject, seed) = (self.space.subject, self.task.seed);
+        let reach = subject.reach(self.space.question);
+        for aim in self.begin(aims) {
+            let known = self.safety(is_fenced).and_then(|it| Some((it.limit.clone()?, it.harm.clone()?)));
+            let sizes = match known {
+                Some((limit, harm)) if limit.tolerated == 0 && harm.result == Harm::LostUpdate => return,
+                Some((limit, _)) => vec![(limit.tolerated - limit.tolerated / 50).max(1)],
+                None => self.sizes(aim, reach),
+            };
+            if !self.can_afford() {
+                return;
+            }
+            let aim = &Aim { case: Case { is_fenced, ..aim.case.clone() }, ..aim.clone() };
+            for size in sizes {
+                let (trial, has_reacted) = self.attempt(aim, size, seed, false);
+                if trial.harm().is_some() {
+                    self.record(aim, size, trial);
+                    break;
+                }
+                if size > 1 && !has_reacted {
+                    break;
+                }
+            }
+        }
+    }
+
+    /// A longer fault is not always worse: a client may give up instead of accepting a late grant, and
+    /// a job may end during an outage. Shorter ones are tried if the holder notices the longest.
+    fn sizes(&self, aim: &Aim, reach: u64) -> Vec<u64> {
+        let action = aim.case.steps.first().map(|step| step.shape.action);
+        let is_early = aim.onset_ms <= aim.calm.granted;
+        match action {
+            _ if !self.space.question.has_size() => vec![reach],
+            Some(Action::Reboot | Action::Restart) => vec![1, reach / 3, reach / 6, reach],
+            Some(Action::Cut | Action::Mute | Action::Pause) if is_early => vec![reach, reach / 2, reach / 4],
+            _ => vec![reach],
+        }
+    }
+
+    /// Runs an aim, and then ends the job and lets a rival arrive where that run shows. Returns the
+    /// run with the worst harm, and whether the fault delayed or ended the job.
+    ///
+    /// A rival that waits throughout comes up to one poll too late, which matters only if `is_exact`.
+    fn attempt(&mut self, aim: &Aim, size: u64, seed: u64, is_exact: bool) -> (Trial, bool) {
+        let subject = self.space.subject;
+        let is_busy = aim.case.load.rival_job_ms > 1;
+        let until = if is_busy { Until::Healed } else { Until::WritesLand };
+        let mut trial = self.run(aim.sized(size, subject), seed, until);
+        let job = trial.job();
+        let is_delayed = job.granted.is_none_or(|it| it > aim.calm.granted + subject.exchange_ms);
+        let has_reacted = is_delayed || job.is_lost();
+        if trial.has_early_signs() || has_reacted {
+            self.leads.push(trial.case.clone());
+        }
+        if aim.case.until_ms.is_none() || trial.harm() == Some(Harm::LostUpdate) || is_busy {
+            return (trial, has_reacted);
+        }
+        // The last write that the holder allows itself is the one most likely to be overtaken.
+        if let Some((read, lost)) = job.read.zip(job.lost) {
+            let rate = trial.case.holder_rate(subject.setup);
+            let job_ms = aim.calm.job_until(read, lost.saturating_sub(2), rate);
+            let shorter = self.run(trial.case.with_load(|it| it.job_ms = job_ms), seed, until);
+            trial = if shorter.harm() >= trial.harm() { shorter } else { trial };
+        }
+        if trial.harm().is_none()
+            && (is_exact || is_delayed)
+            && let Some(landed) = last_write(&trial)
+        {
+            let arrival = landed.saturating_sub(aim.calm.lead_ms() + 2).max(aim.calm.granted + 1);
+            trial = self.run(trial.case.with_load(|it| it.late_ms = Some(arrival)), seed, until);
+        }
+        (trial, has_reacted)
+    }
+
+    /// Finds the smallest size at which an aim does harm, and records it unless other faults are to blame.
+    pub(super) fn record(&mut self, aim: &Aim, size: u64, trial: Trial) {
+        let (seed, is_fenced) = (trial.seed, trial.case.is_fenced);
+        if !self.is_to_blame(&trial) {
+            return;
+        }
+        let is_sized = self.space.question.has_size() && self.task.goals != Goals::Promises;
+        let (held, breaks_at, trial) = match is_sized {
+            false => (0, size, trial),
+            true => self.bisect((size, trial), |search, size| {
+                Some(search.attempt(aim, size, seed, true).0).filter(|it| it.harm().is_some())
+            }),
+        };
+        let companion = |step: &super::step::Step| match step.shape.action {
+            Action::Pause => Some(Companion::Pause),
+            action => action.is_partition().then_some(Companion::Partition),
+        };
+        let limit = Limit {
+            tolerated: self.tolerated(aim, held, is_fenced),
+            breaks_at,
+            companions: trial.case.steps.iter().skip(1).filter_map(companion).collect(),
+            is_race: self.is_race(aim, breaks_at, &trial),
+            faults: trial.case.describe(),
+        };
+        let harm = trial.harm().map(|result| Worst { result, run: trial.id() });
+        self.leads.push(trial.case);
+        self.safety(is_fenced).expect("a run is fenced only if the lock has tokens").keep(harm, Some(limit));
+    }
+
+    /// Returns false if the run does harm without the row's own fault.
+    fn is_to_blame(&mut self, trial: &Trial) -> bool {
+        let own = trial.case.steps.iter().skip(1).filter(|it| !it.shape.action.is_on_clock());
+        let steps = Vec::from_iter(own.cloned());
+        let has_others = !steps.is_empty() || self.space.subject.first_overlap_ms().is_some();
+        trial.case.steps.is_empty()
+            || !has_others
+            || Trial::run(self.space.subject, Case { steps, ..trial.case.clone() }, trial.seed, Until::Healed).harm().is_none()
+    }
+
+    /// Returns the size that is tolerated at every timing. Waiters that poll at random can come closer
+    /// to the end of a lease than those of any run, so a pause is limited by the lease itself too.
+    fn tolerated(&self, aim: &Aim, held: u64, is_fenced: bool) -> u64 {
+        let subject = self.space.subject;
+        if !matches!(self.space.question, Question::HolderPauses | Question::WriteDelayed) || is_fenced {
+            return self.less_margin(held);
+        }
+        let setting = |key| subject.timeout_ms(key).unwrap_or(0);
+        let rate = 2.0 - aim.calm.case.holder_rate(subject.setup);
+        let left = aim.calm.least_lease_left().map(|left| ((left + setting("lock_delay")) as f64 / rate) as u64);
+        self.less_margin(held.min(left.unwrap_or(held))).saturating_sub(setting("reconnect_delay"))
+    }
+
+    /// Returns true if a fault well beyond the limit is harmless when the job or the faults move.
+    fn is_race(&mut self, aim: &Aim, breaks_at: u64, trial: &Trial) -> bool {
+        let subject = self.space.subject;
+        if subject.lock.host().is_slow() || self.task.goals == Goals::Promises || aim.case.steps.is_empty() {
+            return false;
+        }
+        let ample = (breaks_at * 3 / 2 + RACE_MS * 3).min(subject.reach(self.space.question));
+        let larger = self.space.question.has_size().then(|| self.attempt(aim, ample, trial.seed, false).0);
+        let case = match &larger {
+            Some(larger) if larger.harm().is_none() => return false,
+            larger => &larger.as_ref().unwrap_or(trial).case,
+        };
+        let moves: [fn(&mut Case, i64); 2] = [
+            |case, by| case.load.job_ms = case.load.job_ms.saturating_add_signed(by).max(1),
+            |case, by| {
+                for step in case.steps.iter_mut().filter(|it| it.moment.event.is_none() && it.moment.after_ms > 0) {
+                    step.moment.after_ms = step.moment.after_ms.saturating_add_signed(by);
+                }
+            },
+        ];
+        moves.into_iter().any(|change| {
+            [-1, 1].into_iter().all(|sign| {
+                let mut moved = case.clone();
+                change(&mut moved, sign * RACE_MS as i64);
+                moved != *case && self.run(moved, trial.seed, Until::Healed).harm().is_none()
+            })
+        })
+    }
+}
+
+/// Returns the time at which the holder's write reached the storage, if no rival had the lock by then.
+fn last_write(trial: &Trial) -> Option<u64> {
+    let checked = trial.job().checked?;
+    let writes = trial.events().iter().filter(|it| it.trigger == Trigger::Written);
+    writes.map(|it| super::trial::at_ms(it.at)).find(|at| *at >= checked)
+}

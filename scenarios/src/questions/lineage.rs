@@ -1,0 +1,99 @@
+//! Works back from a grant to the messages that carried it to the other servers.
+//!
+//! A replicated lock forgets a grant only if no surviving copy can be reached. As in lineage-driven
+//! fault injection (Alvaro, Rosen and Hellerstein, 2015), these aims cut the messages that made the
+//! copies, and then the links to the copies that remain.
+
+use super::Question;
+use super::aims::Aim;
+use super::case::Case;
+use super::search::Search;
+use super::space::without;
+use super::step::Action::{Cut, Reboot, Vanish, Wipe};
+use super::step::Group::{Holder, Server, Servers};
+use super::step::{Group, Moment, Shape, Step};
+use super::timeline::Timeline;
+use std::sync::Arc;
+
+/// The number of messages before a grant at which a fault is aimed. Earlier ones carry no decision.
+const RELAYS: usize = 2;
+
+impl Search<'_> {
+    /// Returns the aims at which a server fails with its last messages to the others in flight.
+    pub(super) fn unreplicated(&self, calm: &Arc<Timeline>, shape: &Shape) -> Vec<Aim> {
+        let ([Server(server)], Reboot | Vanish | Wipe) = (&shape.nodes[..], shape.action) else {
+            return Vec::new();
+        };
+        let shape = Shape { peers: vec![Servers], ..shape.clone() };
+        let instants = calm.relays(*server).into_iter().take(RELAYS);
+        instants.filter(|_| self.space.can_inject(&shape)).map(|it| self.aim(calm, &shape, it)).collect()
+    }
+
+    /// Returns the aims with one partition, and those with two.
+    pub(super) fn lineage(&self) -> [Vec<Aim>; 2] {
+        let mut aims = [Vec::new(), Vec::new()];
+        let Some(calm) = self.calms(false).into_iter().next() else { return aims };
+        let Some((key, others)) = self.roles(&calm) else { return aims };
+        let action = match self.space.question {
+            _ if others.is_empty() => return aims,
+            Question::ServerLosesDisk => Wipe,
+            Question::ServerRestarts => Reboot,
+            Question::ServerLost => Vanish,
+            _ => return aims,
+        };
+        let earlier = self.first_cuts(&calm, key, &others).into_iter().filter_map(|step| {
+            let case = Case { steps: vec![step], ..calm.case.clone() };
+            self.space.subject.observe(case, self.task.seed).map(Arc::new)
+        });
+        for timeline in [Arc::clone(&calm)].into_iter().chain(earlier) {
+            // A partition can change who leads.
+            let Some((leader @ Server(origin), _)) = self.roles(&timeline) else { continue };
+            let others = Vec::from_iter(others.iter().map(|it| if *it == leader { key } else { *it }));
+            let victims = if action == Wipe { vec![others[0], leader] } else { vec![leader] };
+            let relays = timeline.relays(origin).into_iter().take(RELAYS);
+            for onset_ms in [timeline.granted + 1].into_iter().chain(relays) {
+                for victim in &victims {
+                    let alone = self.aim(&timeline, &Shape::new(action, &[*victim], &[]), onset_ms);
+                    let cuts = second_cuts(leader, *victim, &others).into_iter().filter(|_| action == Wipe);
+                    // A lock that needs all its servers grants again only after the partition.
+                    let sizes = [self.space.subject.horizon_ms, self.space.subject.lease_ms / 4];
+                    let cut = cuts.flat_map(|cut| sizes.map(|it| alone.with(cut.clone(), Moment::at(onset_ms), it)));
+                    for aim in [alone.clone()].into_iter().chain(cut) {
+                        if let Some(level) = aim.case.steps.len().checked_sub(2) {
+                            aims[level].push(aim);
+                        }
+                    }
+                }
+            }
+        }
+        aims
+    }
+
+    /// Returns the partitions that keep the grant from a minority, or from all servers but one.
+    fn first_cuts(&self, calm: &Timeline, key: Group, others: &[Group]) -> Vec<Step> {
+        let minority = &others[others.len() - (others.len() / 2).max(1)..];
+        let rest = others[..others.len() - minority.len()].iter().copied().chain([key, Holder]);
+        let mut shapes = vec![Shape::new(Cut, minority, &Vec::from_iter(rest))];
+        shapes.extend((others.len() > minority.len() + 1).then(|| Shape::new(Cut, &[key], &others[1..])));
+        // Each outlasts the grant, if that does not wait for these servers.
+        let margin = self.space.subject.exchange_ms * 4;
+        let end = calm.granted + margin * 2;
+        shapes.retain(|shape| self.space.can_inject(shape));
+        // Servers that have missed everything count their tokens from the start again.
+        let starts = [0, calm.requested.saturating_sub(margin)];
+        let steps = |shape: Shape| starts.map(|it| Step { shape: shape.clone(), moment: Moment::at(it), size: end - it });
+        shapes.into_iter().flat_map(steps).collect()
+    }
+}
+
+/// Returns the partitions that hide the remaining copies from a server that has lost its own.
+fn second_cuts(key: Group, victim: Group, others: &[Group]) -> Vec<Shape> {
+    let majority = &others[..others.len() / 2];
+    let copies = without(&[&[key], majority].concat(), victim);
+    let mut rest = [&[key], others].concat();
+    rest.retain(|server| !copies.contains(server));
+    let mut cuts = vec![Shape::new(Cut, &copies, &rest)];
+    cuts.extend((victim != key && copies != [key]).then(|| Shape::new(Cut, &[key], others)));
+    cuts.retain(|cut| !cut.nodes.is_empty());
+    cuts
+}
