@@ -54,12 +54,13 @@ impl<'a> OutcomeTable<'a> {
     /// Returns the table, unless the report is incomplete or did not run the questions.
     pub(crate) fn of(report: &'a Report) -> Option<Self> {
         let searches = report.searches.as_ref().filter(|searches| !searches.evidence.is_empty());
-        let mut questions =
-            searches.map_or(Question::ALL.to_vec(), |it| it.evidence.iter().map(|it| it.row).collect());
+        let mut questions = searches
+            .map_or(Question::ALL.to_vec(), |it| it.evidence.iter().map(|it| it.row).collect());
         questions.sort();
         questions.dedup();
         let row = |question: Question| {
-            let answers = report.protocols.iter().map(|lock| Answer::of(report, &lock.name, question));
+            let answers =
+                report.protocols.iter().map(|lock| Answer::of(report, &lock.name, question));
             Row { question, answers: answers.collect() }
         };
         let has_questions = report.scenarios.iter().any(|scenario| scenario.call == COST)
@@ -108,12 +109,14 @@ impl<'a> OutcomeTable<'a> {
         let texts = Vec::from_iter(lines.flat_map(|line| line.words).map(|word| word.text));
         let meanings = [
             ("safe", "\"Safe\" is promised by the lock, and no run violated it."),
-            (RACE_MARK, "A harm with * needs a window of under 100 ms."),
+            (RACE_MARK, "A loss with * needs timing within 100 ms."),
             (KNOWN_MARK, "An amount with † is that of the real product."),
             ("bad tokens", "Bad tokens repeat or decrease, but no run lost an update."),
             ("no work done", "With \"no work done\", your job never finishes."),
         ];
-        for (_, meaning) in meanings.iter().filter(|(word, _)| texts.iter().any(|it| it.contains(word))) {
+        for (_, meaning) in
+            meanings.iter().filter(|(word, _)| texts.iter().any(|it| it.contains(word)))
+        {
             text += &format!(" {meaning}");
         }
         text
@@ -133,7 +136,7 @@ impl<'a> OutcomeTable<'a> {
         let calls = self.report.calls();
         (
             format!(
-                "To see a cell's run, name its row, with `{FENCED}`, `{ABORT}` or `{STALL}` for the later blocks:"
+                "To see a cell's run, name its row; append `{FENCED}`, `{ABORT}` or `{STALL}` in blocks 2 to 4:"
             ),
             format!("{} run {row} {lock}{}", program::call(), calls.options()),
         )

@@ -1,8 +1,6 @@
 //! Stored load baselines and the checkpoints of `mutants` open.
 
-use crate::{
-    FIRST, SECOND, assert_keeps_values, fixture, json, locklab, read, releases_with, scratch,
-};
+use crate::{SECOND, assert_keeps_values, fixture, json, locklab, read, releases_with};
 use locklab_formats::load::LoadReport;
 use serde_json::json;
 

@@ -166,4 +166,3 @@ pub(crate) fn an_artifact_is_whole_or_not_there_and_a_search_begins_again() {
     to_the_end(folder.path(), &search);
     assert_eq!(read(&folder.path().join("s.json")), whole, "the search begins again");
 }
-

@@ -114,7 +114,10 @@ fn a_crashed_holder_blocks_the_others_for_one_lease() {
     }
     assert_eq!(cell(&results, "ttl", HolderPauses).unfenced.words(), "lost update");
     // With a partition, the holder stops renewing while its write is late.
-    assert_eq!(cell(&results, "ttl-watchdog", WriteDelayed).text(Objective::Unfenced), "9.8 s + a partition");
+    assert_eq!(
+        cell(&results, "ttl-watchdog", WriteDelayed).text(Objective::Unfenced),
+        "9.8 s + a partition"
+    );
 }
 
 #[test]
@@ -139,7 +142,10 @@ fn a_lease_can_last_for_hours_and_the_table_says_what_it_shortened() {
     assert_eq!(seconds(project.lease("ttl --leases 5m").tolerates), 298);
     assert_eq!(seconds(project.lease("shedlock --leases 6h --hold 1h").wait) / 60, 360);
     let page = project.page("compare ttl-watchdog --lease 1h --hold 30days --seeds 1");
-    assert!(page.contains("built-in scenarios that") && page.contains("holder-pauses 39 min"), "{page}");
+    assert!(
+        page.contains("built-in scenarios that") && page.contains("holder-pauses 39 min"),
+        "{page}"
+    );
 }
 
 #[test]
@@ -214,8 +220,12 @@ fn all_commands_start_from_the_same_file() {
         assert_eq!(choice["pause"]["pause_ms"].as_u64(), lease.tolerates.millis(), "{lock}");
         assert_eq!(choice["takeover_ms"].as_u64(), lease.wait.millis(), "{lock}");
         let about = project.page(&format!("about {lock}"));
-        let usual = project.lease(&format!("{lock} --leases {}", if lock == "ttl" { "10s" } else { "30s" }));
-        assert!(about.contains(&usual.tolerates.words()) && about.contains(&usual.wait.words()), "{about}");
+        let usual = project
+            .lease(&format!("{lock} --leases {}", if lock == "ttl" { "10s" } else { "30s" }));
+        assert!(
+            about.contains(&usual.tolerates.words()) && about.contains(&usual.wait.words()),
+            "{about}"
+        );
         assert!(latency_us(&results, lock).unwrap() > 230_000, "the farthest client counts");
     }
     let lease = project.lease("ttl --system prod.toml --leases 30s");

@@ -127,11 +127,17 @@ fn a_known_violation_of_the_product_overrules_the_search() {
 fn a_row_name_shows_the_run_behind_its_cell() {
     use Objective::*;
     let answer = default_cell("ttl", Question::HolderPartitioned);
-    for (suffix, objective) in [("", Unfenced), ("-fenced", Fenced), ("-abort", Abort), ("-stall", Stall)] {
-        let Some(Example::Run(id)) = answer.example(objective) else { panic!("no run for `{suffix}`") };
+    for (suffix, objective) in
+        [("", Unfenced), ("-fenced", Fenced), ("-abort", Abort), ("-stall", Stall)]
+    {
+        let Some(Example::Run(id)) = answer.example(objective) else {
+            panic!("no run for `{suffix}`")
+        };
         let page = stdout(&run(&format!("run holder-partitioned{suffix} ttl")));
         assert_eq!(page, stdout(&run(&format!("run {} ttl --seed {}", id.scenario, id.seed))));
-        assert!(objective == Stall || page.contains("no-lost-update violated") == suffix.is_empty());
+        assert!(
+            objective == Stall || page.contains("no-lost-update violated") == suffix.is_empty()
+        );
     }
 }
 
@@ -141,10 +147,13 @@ fn the_table_fits_a_screen_and_states_its_lessons() {
     assert!(page.lines().count() <= 45, "{page}");
     assert!(page.lines().all(|line| line.chars().count() <= 100), "{page}");
     let text = Vec::from_iter(page.split_whitespace()).join(" ");
-    let lessons = "All need fencing. Only raft survives a lost server. two-phase costs most per grant. \
+    let lessons = "All need fencing, a storage that rejects stale tokens. Only raft keeps granting after a lost server. two-phase costs most per grant. \
         Fencing fails for ttl if a server loses its disk, and for two-phase and raft if a server loses its disk during 2 partitions.";
     assert!(text.contains(lessons), "{page}");
-    assert_eq!(default_cell("ttl", Question::NoFault).text(Objective::Abort), "jobs of up to 7.9 s");
+    assert_eq!(
+        default_cell("ttl", Question::NoFault).text(Objective::Abort),
+        "jobs of up to 7.9 s"
+    );
 }
 
 #[test]
@@ -212,11 +221,18 @@ fn every_format_begins_with_the_table_and_unexpected_results_follow_it() {
         run("compare ticket --seeds 1 --require mutual-exclusion --json r.json --html r.html");
     let page = stdout(&output);
     assert_eq!(output.status.code(), Some(1));
-    assert!(page.lines().nth(1).is_some_and(|it| it.starts_with("Without fencing")) && page.contains("UNEXPECTED RESULTS"), "{page}");
+    assert!(
+        page.lines().nth(1).is_some_and(|it| it.starts_with("Without fencing"))
+            && page.contains("UNEXPECTED RESULTS"),
+        "{page}"
+    );
     assert_eq!(stdout(&run("report r.json")), page);
     assert!(stdout(&run("report r.json --format details")).contains("Violations by scenario"));
     let markdown = stdout(&run("report r.json --format markdown"));
-    assert!(markdown.lines().take(8).any(|line| line.starts_with("| **Without fencing")), "{markdown}");
+    assert!(
+        markdown.lines().take(8).any(|line| line.starts_with("| **Without fencing")),
+        "{markdown}"
+    );
     let html = std::fs::read_to_string(directory.path().join("r.html")).expect("a page");
     assert!(html.contains("<main id=\"content\"><section id=\"outcomes\">"));
 }

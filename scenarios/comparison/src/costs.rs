@@ -49,7 +49,11 @@ impl Costs {
         let mut medians = Vec::from_iter(runs.values().filter_map(|it| Some(it.latencies?.p50)));
         medians.sort();
         // With regions, the seed decides whether the leader is in the farthest client's own.
-        let rank = if subject.setup().has_regions() { medians.len().saturating_sub(1) } else { medians.len() / 2 };
+        let rank = if subject.setup().has_regions() {
+            medians.len().saturating_sub(1)
+        } else {
+            medians.len() / 2
+        };
         let per_grant = |total: u64| (total * 1000).checked_div(grants);
         Self {
             servers: lock.servers() as u64,

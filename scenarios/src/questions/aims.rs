@@ -136,7 +136,9 @@ impl Search<'_> {
                 self.space.regions().iter().map(|set| Shape::new(Vanish, set, &[])).collect()
             }
             Question::RegionPartitioned => self.space.region_partitions(),
-            Question::ClockJumps => vec![one(Ahead, Servers), one(Ahead, Rivals), one(Back, Holder)],
+            Question::ClockJumps => {
+                vec![one(Ahead, Servers), one(Ahead, Rivals), one(Back, Holder)]
+            }
             Question::ClocksDrift => vec![Step::drift(0).shape],
             _ => Vec::new(),
         };
@@ -156,14 +158,20 @@ impl Search<'_> {
         let everyone = Shape::new(Cut, &[key], &and(&[Rivals, Holder]));
         let split = Shape::new(Cut, &[key, Holder], &and(&[Rivals]));
         match self.space.question {
-            Question::ServerLost => vec![of(Vanish, Some(key)), of(Exit, Some(key)), of(Vanish, other)],
+            Question::ServerLost => {
+                vec![of(Vanish, Some(key)), of(Exit, Some(key)), of(Vanish, other)]
+            }
             Question::ServerLosesDisk => vec![of(Wipe, Some(key)), of(Wipe, other)],
             Question::ServersPartitioned if others.is_empty() => vec![everyone, split],
             _ if others.is_empty() => Vec::new(),
             Question::ServersPartitioned => {
                 let apart = home.map(|it| Shape::new(Cut, &[it], &without(&and(&[key]), it)));
                 let mut shapes = vec![split, everyone, Shape::new(Cut, &[key], others)];
-                shapes.extend(apart.into_iter().chain([Shape::new(Cut, &[key], &[Rivals, Holder])]));
+                shapes.extend(apart.into_iter().chain([Shape::new(
+                    Cut,
+                    &[key],
+                    &[Rivals, Holder],
+                )]));
                 shapes
             }
             Question::HolderPartitioned => vec![Shape::new(Mute, &[key], &[Holder])],
@@ -202,7 +210,10 @@ impl Search<'_> {
         let before_write = oldest.iter().map(|end| self.aim_at_check(calm, shape, *end));
         let before_renewal = oldest.iter().filter(|it| **it + 2 < calm.work_ends()).map(during);
         let mut aims = Vec::new();
-        if shape.involves(Storage) || self.space.question == Question::HolderCrashes || shape.action == Pause {
+        if shape.involves(Storage)
+            || self.space.question == Question::HolderCrashes
+            || shape.action == Pause
+        {
             aims.extend(before_write.clone());
         }
         match shape.action {
@@ -214,7 +225,9 @@ impl Search<'_> {
             aims.extend(calm.acquire().iter().map(during));
         }
         // A late release, or a grant on a forgotten session, does harm only if others keep the lock busy.
-        if shape.nodes == [Holder] && shape.peers == [Servers, Rivals] || shape.nodes == [Servers] && shape.action == Reboot {
+        if shape.nodes == [Holder] && shape.peers == [Servers, Rivals]
+            || shape.nodes == [Servers] && shape.action == Reboot
+        {
             let mut busy = self.aim_at_check(calm, shape, calm.granted + subject.exchange_ms);
             let job_ms = subject.max_job_ms.min(subject.lease_ms / 2);
             let load = &mut busy.case.load;
@@ -246,9 +259,19 @@ impl Search<'_> {
             // A holder that keeps renewing outlives a wrong clock or a late write.
             Question::WriteDelayed | Question::ClockJumps | Question::ClocksDrift => {
                 let cut = Shape::new(Cut, &[Holder], &[Servers, Rivals]);
-                let last = aims.iter().filter(|it| !it.is_open_ended || it.onset_ms == it.calm.granted + 1);
-                let open = last.map(|it| Aim { is_open_ended: true, onset_ms: it.calm.granted + 1, ..it.clone() });
-                one.extend(open.map(|it| it.with(cut.clone(), at_grant(&it.case, 1), subject.horizon_ms * 2)));
+                let last = aims
+                    .iter()
+                    .filter(|it| !it.is_open_ended || it.onset_ms == it.calm.granted + 1);
+                let open = last.map(|it| Aim {
+                    is_open_ended: true,
+                    onset_ms: it.calm.granted + 1,
+                    ..it.clone()
+                });
+                one.extend(
+                    open.map(|it| {
+                        it.with(cut.clone(), at_grant(&it.case, 1), subject.horizon_ms * 2)
+                    }),
+                );
             }
             // A short job ends before the servers have recovered.
             Question::ServerRestarts | Question::ServerLost | Question::RegionLost

@@ -150,8 +150,11 @@ impl Case {
 
         // The heal would correct the clocks, so their faults are watched before it.
         let is_on_clocks = self.steps.iter().any(|step| step.shape.action.is_on_clock());
-        let settle =
-            if is_on_clocks && self.until_ms.is_none() { self.watch_ms.min(1) } else { self.watch_ms };
+        let settle = if is_on_clocks && self.until_ms.is_none() {
+            self.watch_ms.min(1)
+        } else {
+            self.watch_ms
+        };
         let usual_end = || self.faulty_ms(handover_ms(&setup.base)) + self.watch_ms - settle;
         let heal_at = millis(self.until_ms.unwrap_or_else(usual_end));
         if heal_at / MAX_POLLS > scenario.workload.retry.longest {

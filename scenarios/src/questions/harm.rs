@@ -19,12 +19,20 @@ const RACE_MS: u64 = 100;
 /// The number of aims that test a promise of safety with fencing. The runs without it test the tokens.
 const PROMISED_AIMS: usize = 4;
 
+/// The number of rivals that may each get one more token.
+const MAX_RIVALS: u64 = 4;
+
 /// A size that stands for every size of a fault.
 const ANY_MS: u64 = 30 * 86_400_000;
 
 impl Subject<'_> {
     /// Returns the promise of a guarantee that covers every fault of a row, if the lock makes one.
-    pub fn promise_for(&self, question: Question, guarantee: Guarantee, is_fenced: bool) -> Option<Promise> {
+    pub fn promise_for(
+        &self,
+        question: Question,
+        guarantee: Guarantee,
+        is_fenced: bool,
+    ) -> Option<Promise> {
         let search = Search::unstarted(self, question);
         search.promise(&search.aims(), guarantee, is_fenced).cloned()
     }
@@ -38,7 +46,9 @@ impl<'a> Search<'a> {
             Question::ClocksDrift => subject.reach(Question::ClocksDrift),
             _ => ANY_MS,
         };
-        let mut scenarios = aims.iter().map(|it| Case { is_fenced, ..it.sized(size, subject) }.unnamed(subject.setup));
+        let mut scenarios = aims
+            .iter()
+            .map(|it| Case { is_fenced, ..it.sized(size, subject) }.unnamed(subject.setup));
         let first = subject.promise(guarantee, &scenarios.next()?)?;
         scenarios.all(|it| subject.promises(guarantee, &it)).then_some(first)
     }
@@ -56,7 +66,10 @@ impl<'a> Search<'a> {
             let most = if is_promised && is_fenced { PROMISED_AIMS } else { aims.len() };
             self.try_aims(&aims[..most.min(aims.len())], is_fenced);
             for faults in 0..2 {
-                if !is_promised && self.limit(is_fenced).is_none() && self.evidence.affected_runs > 0 {
+                if !is_promised
+                    && self.limit(is_fenced).is_none()
+                    && self.evidence.affected_runs > 0
+                {
                     let levels = accompanied.get_or_insert_with(|| self.accompanied(&aims));
                     self.try_aims(&levels[faults], is_fenced);
                 }
@@ -73,9 +86,12 @@ impl<'a> Search<'a> {
         let (subject, seed) = (self.space.subject, self.task.seed);
         let reach = subject.reach(self.space.question);
         for aim in self.begin(aims) {
-            let known = self.safety(is_fenced).and_then(|it| Some((it.limit.clone()?, it.harm.clone()?)));
+            let known =
+                self.safety(is_fenced).and_then(|it| Some((it.limit.clone()?, it.harm.clone()?)));
             let sizes = match known {
-                Some((limit, harm)) if limit.tolerated == 0 && harm.result == Harm::LostUpdate => return,
+                Some((limit, harm)) if limit.tolerated == 0 && harm.result == Harm::LostUpdate => {
+                    return;
+                }
                 Some((limit, _)) => vec![(limit.tolerated - limit.tolerated / 50).max(1)],
                 None => self.sizes(aim, reach),
             };
@@ -104,7 +120,9 @@ impl<'a> Search<'a> {
         match action {
             _ if !self.space.question.has_size() => vec![reach],
             Some(Action::Reboot | Action::Restart) => vec![1, reach / 3, reach / 6, reach],
-            Some(Action::Cut | Action::Mute | Action::Pause) if is_early => vec![reach, reach / 2, reach / 4],
+            Some(Action::Cut | Action::Mute | Action::Pause) if is_early => {
+                vec![reach, reach / 2, reach / 4]
+            }
             _ => vec![reach],
         }
     }
@@ -133,6 +151,15 @@ impl<'a> Search<'a> {
             let job_ms = aim.calm.job_until(read, lost.saturating_sub(2), rate);
             let shorter = self.run(trial.case.with_load(|it| it.job_ms = job_ms), seed, until);
             trial = if shorter.harm() >= trial.harm() { shorter } else { trial };
+        }
+        // A rival whose token is too old loses no update, but one of the next may get the holder's.
+        let is_overlapped = trial.job().succeeded.is_some_and(|it| Some(it) < trial.job().ended);
+        for rivals in (2..=MAX_RIVALS).filter(|_| aim.case.is_fenced && is_overlapped) {
+            if trial.harm().is_none_or(|harm| harm == Harm::LostUpdate) {
+                break;
+            }
+            let more = self.run(trial.case.with_load(|it| it.rivals = rivals), seed, Until::Healed);
+            trial = if more.harm() > trial.harm() { more } else { trial };
         }
         if trial.harm().is_none()
             && (is_exact || is_delayed)
@@ -170,7 +197,9 @@ impl<'a> Search<'a> {
         };
         let harm = trial.harm().map(|result| Worst { result, run: trial.id() });
         self.leads.push(trial.case);
-        self.safety(is_fenced).expect("a run is fenced only if the lock has tokens").keep(harm, Some(limit));
+        self.safety(is_fenced)
+            .expect("a run is fenced only if the lock has tokens")
+            .keep(harm, Some(limit));
     }
 
     /// Returns false if the run does harm without the row's own fault.
@@ -180,30 +209,46 @@ impl<'a> Search<'a> {
         let has_others = !steps.is_empty() || self.space.subject.first_overlap_ms().is_some();
         trial.case.steps.is_empty()
             || !has_others
-            || Trial::run(self.space.subject, Case { steps, ..trial.case.clone() }, trial.seed, Until::Healed).harm().is_none()
+            || Trial::run(
+                self.space.subject,
+                Case { steps, ..trial.case.clone() },
+                trial.seed,
+                Until::Healed,
+            )
+            .harm()
+            .is_none()
     }
 
     /// Returns the size that is tolerated at every timing. Waiters that poll at random can come closer
     /// to the end of a lease than those of any run, so a pause is limited by the lease itself too.
     fn tolerated(&self, aim: &Aim, held: u64, is_fenced: bool) -> u64 {
         let subject = self.space.subject;
-        if !matches!(self.space.question, Question::HolderPauses | Question::WriteDelayed) || is_fenced {
+        if !matches!(self.space.question, Question::HolderPauses | Question::WriteDelayed)
+            || is_fenced
+        {
             return self.less_margin(held);
         }
         let setting = |key| subject.timeout_ms(key).unwrap_or(0);
         let rate = 2.0 - aim.calm.case.holder_rate(subject.setup);
-        let left = aim.calm.least_lease_left().map(|left| ((left + setting("lock_delay")) as f64 / rate) as u64);
+        let left = aim
+            .calm
+            .least_lease_left()
+            .map(|left| ((left + setting("lock_delay")) as f64 / rate) as u64);
         self.less_margin(held.min(left.unwrap_or(held))).saturating_sub(setting("reconnect_delay"))
     }
 
     /// Returns true if a fault well beyond the limit is harmless when the job or the faults move.
     fn is_race(&mut self, aim: &Aim, breaks_at: u64, trial: &Trial) -> bool {
         let subject = self.space.subject;
-        if subject.lock.host().is_slow() || self.task.goals == Goals::Promises || aim.case.steps.is_empty() {
+        if subject.lock.host().is_slow()
+            || self.task.goals == Goals::Promises
+            || aim.case.steps.is_empty()
+        {
             return false;
         }
         let ample = (breaks_at * 3 / 2 + RACE_MS * 3).min(subject.reach(self.space.question));
-        let larger = self.space.question.has_size().then(|| self.attempt(aim, ample, trial.seed, false).0);
+        let larger =
+            self.space.question.has_size().then(|| self.attempt(aim, ample, trial.seed, false).0);
         let case = match &larger {
             Some(larger) if larger.harm().is_none() => return false,
             larger => &larger.as_ref().unwrap_or(trial).case,
@@ -211,7 +256,11 @@ impl<'a> Search<'a> {
         let moves: [fn(&mut Case, i64); 2] = [
             |case, by| case.load.job_ms = case.load.job_ms.saturating_add_signed(by).max(1),
             |case, by| {
-                for step in case.steps.iter_mut().filter(|it| it.moment.event.is_none() && it.moment.after_ms > 0) {
+                for step in case
+                    .steps
+                    .iter_mut()
+                    .filter(|it| it.moment.event.is_none() && it.moment.after_ms > 0)
+                {
                     step.moment.after_ms = step.moment.after_ms.saturating_add_signed(by);
                 }
             },

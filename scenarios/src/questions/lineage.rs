@@ -18,6 +18,9 @@ use std::sync::Arc;
 /// The number of messages before a grant at which a fault is aimed. Earlier ones carry no decision.
 const RELAYS: usize = 2;
 
+/// Half of the time by which a partition outlasts the grant. Each attempt that it fails may use up a token.
+const MAX_DELAY_MS: u64 = 250;
+
 impl Search<'_> {
     /// Returns the aims at which a server fails with its last messages to the others in flight.
     pub(super) fn unreplicated(&self, calm: &Arc<Timeline>, shape: &Shape) -> Vec<Aim> {
@@ -26,7 +29,10 @@ impl Search<'_> {
         };
         let shape = Shape { peers: vec![Servers], ..shape.clone() };
         let instants = calm.relays(*server).into_iter().take(RELAYS);
-        instants.filter(|_| self.space.can_inject(&shape)).map(|it| self.aim(calm, &shape, it)).collect()
+        instants
+            .filter(|_| self.space.can_inject(&shape))
+            .map(|it| self.aim(calm, &shape, it))
+            .collect()
     }
 
     /// Returns the aims with one partition, and those with two.
@@ -48,16 +54,21 @@ impl Search<'_> {
         for timeline in [Arc::clone(&calm)].into_iter().chain(earlier) {
             // A partition can change who leads.
             let Some((leader @ Server(origin), _)) = self.roles(&timeline) else { continue };
-            let others = Vec::from_iter(others.iter().map(|it| if *it == leader { key } else { *it }));
+            let others =
+                Vec::from_iter(others.iter().map(|it| if *it == leader { key } else { *it }));
             let victims = if action == Wipe { vec![others[0], leader] } else { vec![leader] };
             let relays = timeline.relays(origin).into_iter().take(RELAYS);
             for onset_ms in [timeline.granted + 1].into_iter().chain(relays) {
                 for victim in &victims {
                     let alone = self.aim(&timeline, &Shape::new(action, &[*victim], &[]), onset_ms);
-                    let cuts = second_cuts(leader, *victim, &others).into_iter().filter(|_| action == Wipe);
+                    let cuts = second_cuts(leader, *victim, &others)
+                        .into_iter()
+                        .filter(|_| action == Wipe);
                     // A lock that needs all its servers grants again only after the partition.
                     let sizes = [self.space.subject.horizon_ms, self.space.subject.lease_ms / 4];
-                    let cut = cuts.flat_map(|cut| sizes.map(|it| alone.with(cut.clone(), Moment::at(onset_ms), it)));
+                    let cut = cuts.flat_map(|cut| {
+                        sizes.map(|it| alone.with(cut.clone(), Moment::at(onset_ms), it))
+                    });
                     for aim in [alone.clone()].into_iter().chain(cut) {
                         if let Some(level) = aim.case.steps.len().checked_sub(2) {
                             aims[level].push(aim);
@@ -74,14 +85,18 @@ impl Search<'_> {
         let minority = &others[others.len() - (others.len() / 2).max(1)..];
         let rest = others[..others.len() - minority.len()].iter().copied().chain([key, Holder]);
         let mut shapes = vec![Shape::new(Cut, minority, &Vec::from_iter(rest))];
-        shapes.extend((others.len() > minority.len() + 1).then(|| Shape::new(Cut, &[key], &others[1..])));
+        shapes.extend(
+            (others.len() > minority.len() + 1).then(|| Shape::new(Cut, &[key], &others[1..])),
+        );
         // Each outlasts the grant, if that does not wait for these servers.
         let margin = self.space.subject.exchange_ms * 4;
-        let end = calm.granted + margin * 2;
+        let end = calm.granted + margin.min(MAX_DELAY_MS) * 2;
         shapes.retain(|shape| self.space.can_inject(shape));
         // Servers that have missed everything count their tokens from the start again.
         let starts = [0, calm.requested.saturating_sub(margin)];
-        let steps = |shape: Shape| starts.map(|it| Step { shape: shape.clone(), moment: Moment::at(it), size: end - it });
+        let steps = |shape: Shape| {
+            starts.map(|it| Step { shape: shape.clone(), moment: Moment::at(it), size: end - it })
+        };
         shapes.into_iter().flat_map(steps).collect()
     }
 }

@@ -48,7 +48,9 @@ impl Search<'_> {
             let own = case.steps.first().map_or(case.load.job_ms, |step| step.size);
             let size = match known {
                 _ if !self.space.question.has_size() => 0,
-                Some(known) if known.companions.len() + 1 == case.steps.len().max(1) => own.min(known.tolerated).max(1),
+                Some(known) if known.companions.len() + 1 == case.steps.len().max(1) => {
+                    own.min(known.tolerated).max(1)
+                }
                 _ => own,
             };
             let aim = Aim { case, calm: calm.clone(), onset_ms: 0, is_open_ended: false };

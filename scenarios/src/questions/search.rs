@@ -133,7 +133,15 @@ impl<'a> Search<'a> {
     pub(super) fn unstarted(subject: &'a Subject<'a>, question: Question) -> Self {
         let task = Task { seed: 1, effort: Task::EFFORT, goals: Goals::Promises };
         let (space, evidence) = (Space::new(question, subject), subject.untested(question));
-        Self { space, task, evidence, leads: Vec::new(), go_on: &|| true, has_good_example: [false; 2], events: 0 }
+        Self {
+            space,
+            task,
+            evidence,
+            leads: Vec::new(),
+            go_on: &|| true,
+            has_good_example: [false; 2],
+            events: 0,
+        }
     }
 
     /// Makes a run, counts it, and checks it against the promises.
@@ -187,7 +195,8 @@ impl<'a> Search<'a> {
     /// Returns true if the stage may try one more random case.
     pub(super) fn can_afford_random(&mut self) -> bool {
         let is_only_stage = self.task.goals == Goals::Promises;
-        (is_only_stage || self.events <= RANDOM_EVENTS_PER_EFFORT * self.task.effort) && self.can_afford()
+        (is_only_stage || self.events <= RANDOM_EVENTS_PER_EFFORT * self.task.effort)
+            && self.can_afford()
     }
 
     /// Narrows down the size at which `fails` begins to return a run, starting from one that did.
@@ -221,6 +230,10 @@ impl<'a> Search<'a> {
         let subject = self.space.subject;
         let margin_ms = subject.margin_ms();
         let is_drift = self.space.question == Question::ClocksDrift;
-        size.saturating_sub(if is_drift { 500_000 * margin_ms / subject.lease_ms } else { margin_ms })
+        size.saturating_sub(if is_drift {
+            500_000 * margin_ms / subject.lease_ms
+        } else {
+            margin_ms
+        })
     }
 }

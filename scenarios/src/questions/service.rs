@@ -22,7 +22,15 @@ impl Search<'_> {
         if question == NoFault {
             return self.measure_longest_job();
         }
-        if !matches!(question, HolderPartitioned | ServerRestarts | ServerLost | ServersPartitioned | RegionLost | RegionPartitioned) {
+        if !matches!(
+            question,
+            HolderPartitioned
+                | ServerRestarts
+                | ServerLost
+                | ServersPartitioned
+                | RegionLost
+                | RegionPartitioned
+        ) {
             return;
         }
         let aims = self.aims_around_holder();
@@ -31,7 +39,9 @@ impl Search<'_> {
             if known == Some(0) || !self.can_afford() {
                 break;
             }
-            let run = |search: &mut Self, size| search.run(aim.sized(size, subject), seed, Until::JobEnds);
+            let run = |search: &mut Self, size| {
+                search.run(aim.sized(size, subject), seed, Until::JobEnds)
+            };
             let is_lost = |trial: &Trial| trial.job().is_lost();
             let size = known.map_or(subject.reach(question), |it| it - it / 50);
             let trial = run(self, size);
@@ -39,7 +49,8 @@ impl Search<'_> {
                 false if trial.job().checked.is_none() => continue,
                 false => Survival { up_to: None, run: trial.id() },
                 true => {
-                    let (held, _, trial) = self.bisect((size, trial), |it, size| Some(run(it, size)).filter(is_lost));
+                    let (held, _, trial) =
+                        self.bisect((size, trial), |it, size| Some(run(it, size)).filter(is_lost));
                     Survival { up_to: Some(self.less_margin(held)), run: trial.id() }
                 }
             };
@@ -53,15 +64,19 @@ impl Search<'_> {
         let mut ranked = Vec::new();
         for calm in self.calms(false) {
             let instants = [calm.renewal_reply(), calm.renewals().first().map(|it| it.sent)];
-            let instants = Vec::from_iter(instants.into_iter().flatten().chain([calm.granted + 1]).take(2));
+            let instants =
+                Vec::from_iter(instants.into_iter().flatten().chain([calm.granted + 1]).take(2));
             let mut shapes = self.shapes(&calm);
             let is_fatal = self.space.question == Question::RegionLost;
-            shapes.retain(|it| !it.involves(Group::Storage) && !(is_fatal && it.involves(Group::Holder)));
+            shapes.retain(|it| {
+                !it.involves(Group::Storage) && !(is_fatal && it.involves(Group::Holder))
+            });
             for (first, shape) in shapes.iter().enumerate() {
                 for (second, onset_ms) in instants.iter().enumerate() {
                     let mut aim = self.aim(&calm, shape, *onset_ms);
                     if let Some(job_ms) = self.longest_job(&calm) {
-                        (aim.case.load.job_ms, aim.is_open_ended) = (job_ms.min(subject.max_job_ms), false);
+                        (aim.case.load.job_ms, aim.is_open_ended) =
+                            (job_ms.min(subject.max_job_ms), false);
                     }
                     ranked.push((first + second, aim));
                 }
@@ -74,9 +89,13 @@ impl Search<'_> {
     /// Returns the longest job that finishes without a fault, if there is a limit.
     fn longest_job(&self, calm: &super::timeline::Timeline) -> Option<u64> {
         let (job, subject) = (calm.job, self.space.subject);
-        let end = [job.lost, job.succeeded].into_iter().flatten().min().filter(|_| job.is_lost())?;
+        let end =
+            [job.lost, job.succeeded].into_iter().flatten().min().filter(|_| job.is_lost())?;
         let rate = calm.case.holder_rate(subject.setup);
-        Some(calm.job_until(job.read.unwrap_or(calm.granted), end, rate).saturating_sub(subject.margin_ms() / 2))
+        Some(
+            calm.job_until(job.read.unwrap_or(calm.granted), end, rate)
+                .saturating_sub(subject.margin_ms() / 2),
+        )
     }
 
     fn measure_longest_job(&mut self) {
@@ -87,7 +106,10 @@ impl Search<'_> {
                 let run = super::evidence::RunId { scenario: calm.case.name(), seed };
                 // A client that releases late can make a rival's grant look like an overlap.
                 let overlap = self.evidence.unfenced.limit.as_ref().map(|it| it.tolerated);
-                Survival { up_to: [self.longest_job(&calm), overlap].into_iter().flatten().min(), run }
+                Survival {
+                    up_to: [self.longest_job(&calm), overlap].into_iter().flatten().min(),
+                    run,
+                }
             }
             None => {
                 let case = Case { until_ms: Some(subject.horizon_ms * 2), ..case };
@@ -143,16 +165,24 @@ impl Search<'_> {
             for shape in self.shapes(&calm) {
                 let mut aims = vec![self.aim(&calm, &shape, calm.granted + 1)];
                 if self.space.question == Question::WriteDelayed {
-                    aims[0] = Aim { onset_ms: calm.granted + 1, ..self.aim_at_check(&calm, &shape, calm.work_ends()) };
+                    aims[0] = Aim {
+                        onset_ms: calm.granted + 1,
+                        ..self.aim_at_check(&calm, &shape, calm.work_ends())
+                    };
                 } else if !shape.action.is_on_clock() {
                     aims.extend(calm.acquire().into_iter().map(|it| self.aim(&calm, &shape, it)));
                 }
-                ranked.extend(aims.into_iter().map(|aim| Aim { is_open_ended: false, ..aim }).enumerate());
+                ranked.extend(
+                    aims.into_iter().map(|aim| Aim { is_open_ended: false, ..aim }).enumerate(),
+                );
             }
         }
         ranked.sort_by_key(|(rank, _)| *rank);
         // One rival finds a free lock later than a crowd does.
-        let alone = |aim: Aim| Aim { case: aim.case.with_load(|it| (it.rivals, it.jitter_ms) = (1, 0)), ..aim };
+        let alone = |aim: Aim| Aim {
+            case: aim.case.with_load(|it| (it.rivals, it.jitter_ms) = (1, 0)),
+            ..aim
+        };
         ranked.into_iter().map(|(_, aim)| alone(aim)).collect()
     }
 
@@ -165,8 +195,15 @@ impl Search<'_> {
         // The fault must outlast what the lock can do about it.
         let is_lasting = lasts == subject.horizon_ms;
         let until = Until::ServedAfter(aim.onset_ms);
-        let is_known_endless = self.evidence.stall.as_ref().is_some_and(|it| it.result == Stall::Endless);
-        let watch_ms = if is_lasting { lasts * 3 } else if is_known_endless { subject.horizon_ms * 2 } else { subject.patience_ms };
+        let is_known_endless =
+            self.evidence.stall.as_ref().is_some_and(|it| it.result == Stall::Endless);
+        let watch_ms = if is_lasting {
+            lasts * 3
+        } else if is_known_endless {
+            subject.horizon_ms * 2
+        } else {
+            subject.patience_ms
+        };
         if is_lasting {
             case.steps[0].size = watch_ms;
         }
@@ -178,7 +215,10 @@ impl Search<'_> {
             (_, true) => Stall::Endless,
             (wait, false) => Stall::Millis(wait),
         };
-        if self.keep_stall(stall, &trial) && !matches!(stall, Stall::Millis(_)) && !subject.lock.host().is_slow() {
+        if self.keep_stall(stall, &trial)
+            && !matches!(stall, Stall::Millis(_))
+            && !subject.lock.host().is_slow()
+        {
             let crowded = self.run(trial.case.with_load(|it| it.rivals = WITNESSES), seed, until);
             self.evidence.starves = !crowded.outage(subject.start_ms).1;
         }

@@ -199,7 +199,11 @@ impl Step {
             FaultSpec::ClockRate(_) => Some(fast(peers())),
             _ => None,
         };
-        preceding.into_iter().chain([kind]).map(|kind| Fault { when: self.moment.time(), kind }).collect()
+        preceding
+            .into_iter()
+            .chain([kind])
+            .map(|kind| Fault { when: self.moment.time(), kind })
+            .collect()
     }
 }
 

@@ -141,7 +141,8 @@ impl<'a> Subject<'a> {
         let marker = Step { shape, moment: Moment::on(Trigger::Granted), size: 1 };
         let sees_servers = self.lock.host().sees_servers();
         let job_ms = self.start_ms.min(self.lease_ms / 2);
-        let wait_ms = if sees_servers { self.patience_ms } else { self.start_ms + self.exchange_ms * 40 };
+        let wait_ms =
+            if sees_servers { self.patience_ms } else { self.start_ms + self.exchange_ms * 40 };
         let mut calm = self.case(Question::NoFault, job_ms, wait_ms + job_ms);
         calm.load.idle_ms = if sees_servers { 1 } else { self.start_ms };
         // This fault is injected only if some server reports that it leads.
@@ -151,7 +152,8 @@ impl<'a> Subject<'a> {
         self.has_leader = can_lead && trial.onset_ms().is_some();
         if sees_servers {
             let events = BTreeSet::from_iter(trial.events().iter().map(|event| event.trigger));
-            self.server_events = events.into_iter().filter(|it| it.is_reported_by_servers()).collect();
+            self.server_events =
+                events.into_iter().filter(|it| it.is_reported_by_servers()).collect();
             // With another seed, the election can take longer.
             self.start_ms = trial.job().granted.unwrap_or(0) * 2 + self.exchange_ms * 8;
         }
@@ -163,9 +165,11 @@ impl<'a> Subject<'a> {
         let step = Step { shape, moment: Moment::on(Trigger::Granted), size: 0 };
         let is_slow = self.lock.host().is_slow();
         let watch_ms = if is_slow { self.lease_ms * 7 / 2 } else { self.patience_ms };
-        let mut case = self.case(Question::HolderCrashes, SHORT_JOB_MS, self.start_ms * 2 + watch_ms);
+        let mut case =
+            self.case(Question::HolderCrashes, SHORT_JOB_MS, self.start_ms * 2 + watch_ms);
         (case.steps, case.load.rival_idle_ms) = (vec![step], self.start_ms * 2);
-        let (job, default_ms) = (Trial::run(self, case, 1, Until::ServedAfter(0)).job(), self.lease_ms * 6);
+        let (job, default_ms) =
+            (Trial::run(self, case, 1, Until::ServedAfter(0)).job(), self.lease_ms * 6);
         let takeover = job.succeeded.zip(job.granted).map(|(end, start)| end - start);
         let longest = takeover.map_or(default_ms, |time| time.max(self.lease_ms) * 11 / 10 + 2_000);
         let longest = longest + self.exchange_ms * 10;

@@ -57,7 +57,12 @@ pub(super) struct Timeline {
 impl Subject<'_> {
     /// Returns the timeline without faults, for the longest job or a short one; `None` if the lock
     /// is never granted.
-    pub(super) fn calm(&self, seed: u64, is_on_connections: bool, is_short: bool) -> Option<Arc<Timeline>> {
+    pub(super) fn calm(
+        &self,
+        seed: u64,
+        is_on_connections: bool,
+        is_short: bool,
+    ) -> Option<Arc<Timeline>> {
         let key = (seed, is_on_connections, is_short || self.max_job_ms <= SHORT_JOB_MS);
         let known = || self.timelines.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(timeline) = known().get(&key) {
@@ -82,7 +87,8 @@ impl Subject<'_> {
 
     /// Traces a case, after a first run has shown when its rivals must arrive.
     pub(super) fn observe(&self, mut case: Case, seed: u64) -> Option<Timeline> {
-        let before_request = case.load.jobs * (case.load.idle_ms + case.load.job_ms.min(self.horizon_ms));
+        let before_request =
+            case.load.jobs * (case.load.idle_ms + case.load.job_ms.min(self.horizon_ms));
         let (soon, latest) = (self.exchange_ms * 40, self.horizon_ms * 2);
         let granted = [soon, latest].into_iter().find_map(|wait| {
             let alone = Case { until_ms: Some(before_request + wait), ..case.clone() };
@@ -99,7 +105,11 @@ impl Subject<'_> {
             ControlFlow::Continue(())
         };
         let scenario = case.unnamed(self.setup).progress_within(Duration::ZERO);
-        self.lock.run(&scenario.settle(Duration::from_millis(1)), seed, Recording::Streamed(&mut listen));
+        self.lock.run(
+            &scenario.settle(Duration::from_millis(1)),
+            seed,
+            Recording::Streamed(&mut listen),
+        );
         let Reader { events, mut messages, replies, refreshes, leader } = reader;
         let job = Job::of(&events, case.load.jobs);
         let (requested, granted) = job.requested.zip(job.granted)?;
@@ -107,13 +117,24 @@ impl Subject<'_> {
         let reply = replies.iter().find(|reply| Some(**reply) >= job.read).zip(job.read);
         let reply_ms = reply.map_or(self.exchange_ms / 6, |(reply, read)| reply - read);
         let silence_ms = (self.exchange_ms * 2).min(self.lease_ms / 8);
-        Some(Timeline { case, job, requested, granted, leader, messages, reply_ms, refreshes, silence_ms })
+        Some(Timeline {
+            case,
+            job,
+            requested,
+            granted,
+            leader,
+            messages,
+            reply_ms,
+            refreshes,
+            silence_ms,
+        })
     }
 
     /// Returns the time after which a rival is granted the lock during a job without faults, if it is.
     pub(super) fn first_overlap_ms(&self) -> Option<u64> {
         let calm = self.calm(1, false, false).filter(|it| it.job.is_lost())?;
-        let succeeded = calm.job.succeeded.filter(|it| calm.job.lost.is_none_or(|lost| *it < lost))?;
+        let succeeded =
+            calm.job.succeeded.filter(|it| calm.job.lost.is_none_or(|lost| *it < lost))?;
         Some(succeeded - calm.granted)
     }
 }
@@ -146,7 +167,11 @@ impl Reader {
                 self.leader = leaders.first().copied().or(self.leader);
             }
             TraceEvent::Seen(Observation { node, event }) => {
-                self.events.extend(event.trigger().map(|trigger| TriggerEvent { at, node, trigger }));
+                self.events.extend(event.trigger().map(|trigger| TriggerEvent {
+                    at,
+                    node,
+                    trigger,
+                }));
                 if let Event::Session(SessionEvent::Renewed { owner, lease, .. })
                 | Event::Lease(
                     LeaseEvent::Granted { owner, lease: Some(lease), .. }
@@ -185,7 +210,9 @@ impl Timeline {
     /// The server from which the holder got its grant.
     pub(super) fn granter(&self) -> Option<ServerId> {
         let replies = self.own_messages().filter(|it| it.delivered <= self.granted);
-        replies.filter_map(|it| if let NodeId::Server(id) = it.from { Some(id) } else { None }).last()
+        replies
+            .filter_map(|it| if let NodeId::Server(id) = it.from { Some(id) } else { None })
+            .last()
     }
 
     /// Returns the first message of each exchange during the job, after the longest silence first.
@@ -208,7 +235,9 @@ impl Timeline {
         let Some(renewal) = self.renewals().first().copied() else {
             let phases = if renews && self.messages.is_empty() { BLIND_PHASES } else { 1 };
             let step = (self.work_ends() - self.granted) / phases;
-            return (0..phases).map(|it| (self.work_ends() - step * it).saturating_sub(2)).collect();
+            return (0..phases)
+                .map(|it| (self.work_ends() - step * it).saturating_sub(2))
+                .collect();
         };
         vec![renewal.sent.saturating_sub(2)]
     }
@@ -216,7 +245,8 @@ impl Timeline {
     /// Returns the last moment at which a fault stops the reply to the first renewal.
     pub(super) fn renewal_reply(&self) -> Option<u64> {
         let sent = self.renewals().first()?.sent;
-        let mut replies = self.own_messages().filter(|it| it.to == HOLDER.into() && it.sent >= sent);
+        let mut replies =
+            self.own_messages().filter(|it| it.to == HOLDER.into() && it.sent >= sent);
         replies.next().map(|reply| reply.delivered)
     }
 
@@ -260,6 +290,9 @@ impl Timeline {
         while renewal < busy + self.case.load.idle_ms {
             renewal += period.max(1);
         }
-        Some(self.case.with_load(|it| (it.jobs, it.job_ms, it.idle_ms) = (2, job_ms, renewal - busy)))
+        Some(
+            self.case
+                .with_load(|it| (it.jobs, it.job_ms, it.idle_ms) = (2, job_ms, renewal - busy)),
+        )
     }
 }

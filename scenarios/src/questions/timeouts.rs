@@ -51,7 +51,8 @@ impl Subject<'_> {
         let text = |time: &Duration| humantime::format_duration(*time).to_string().into();
         settings.extend(timeouts.iter().map(|(key, time)| (key.clone(), text(time))));
         scenario.servers = self.servers.or(scenario.servers);
-        let built = plain.build.and_then(|it| it(plain, &settings, scenario.servers_for(plain)).ok());
+        let built =
+            plain.build.and_then(|it| it(plain, &settings, scenario.servers_for(plain)).ok());
         let promises = built.map(|lock| locklab_contract::contract::Protocol::promises(&lock));
         promises.is_some_and(|promises| {
             promises.iter().any(|it| it.guarantee == Guarantee::Progress)
@@ -68,5 +69,9 @@ fn why_too_slow(promises: &[Promise], scenario: &Scenario) -> Option<String> {
             .retain(|it| matches!(it, Assumption::UsualDelayAtMost(_) | Assumption::SyncAtMost(_)));
         promise
     };
-    violated_assumption(&Vec::from_iter(promises.iter().map(on_speed)), Guarantee::Progress, scenario)
+    violated_assumption(
+        &Vec::from_iter(promises.iter().map(on_speed)),
+        Guarantee::Progress,
+        scenario,
+    )
 }

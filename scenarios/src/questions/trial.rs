@@ -128,7 +128,8 @@ impl Job {
 
     /// Returns true if the holder gave it up, or if a rival was granted the lock during it.
     pub(super) fn is_lost(&self) -> bool {
-        let is_overlapped = self.succeeded.is_some_and(|it| self.checked.is_none_or(|end| it < end));
+        let is_overlapped =
+            self.succeeded.is_some_and(|it| self.checked.is_none_or(|end| it < end));
         self.lost.is_some() || is_overlapped
     }
 }
@@ -142,7 +143,8 @@ impl Trial {
             scenario = scenario.progress_within(Duration::ZERO).settle(Duration::from_millis(1));
         }
         let is_decided = until.decider(&case);
-        let exploration = Exploration { records_events: true, is_decided, ..Exploration::default() };
+        let exploration =
+            Exploration { records_events: true, is_decided, ..Exploration::default() };
         let Explored { outcome, events, .. } = subject.lock.explore(&scenario, seed, exploration);
         let own = case.steps.first().map(|step| step.faults(1).len() - 1);
         let effect = own.and_then(|index| outcome.hits.get(index).cloned());
@@ -237,7 +239,8 @@ impl Trial {
     /// the lock, and whether that lasted until the end. A holder that the fault disables is left out,
     /// as is the time until `start_ms`.
     pub(super) fn outage(&self, start_ms: u64) -> (u64, bool) {
-        let (onset, omits_holder) = (self.onset_ms().unwrap_or(0).max(start_ms), self.case.disables_holder());
+        let (onset, omits_holder) =
+            (self.onset_ms().unwrap_or(0).max(start_ms), self.case.disables_holder());
         let (mut waiters, mut since, mut longest) = (Vec::new(), onset, 0);
         for event in self.events.iter().filter(|it| !omits_holder || it.node != HOLDER.into()) {
             let now = at_ms(event.at).max(onset);
@@ -250,7 +253,8 @@ impl Trial {
                 waiters.retain(|waiter| *waiter != event.node);
             }
         }
-        let pending = if waiters.is_empty() { 0 } else { at_ms(self.outcome.end).saturating_sub(since) };
+        let pending =
+            if waiters.is_empty() { 0 } else { at_ms(self.outcome.end).saturating_sub(since) };
         (longest.max(pending), pending > longest)
     }
 

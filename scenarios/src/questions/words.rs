@@ -63,7 +63,8 @@ fn is_plural(group: Group) -> bool {
 
 /// Names groups. The rivals stand beside the servers only because a lock may have no servers.
 fn names(groups: &[Group]) -> String {
-    let named = groups.iter().filter(|it| **it != Group::Rivals || !groups.contains(&Group::Servers));
+    let named =
+        groups.iter().filter(|it| **it != Group::Rivals || !groups.contains(&Group::Servers));
     let name = |group: &Group| match group {
         Group::Server(id) => id.to_string(),
         Group::Holder => "the holder".to_owned(),

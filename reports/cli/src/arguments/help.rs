@@ -5,10 +5,7 @@ use locklab_scenarios::program;
 
 /// The commands that the help lists.
 const TASKS: [(&str, &[&str]); 5] = [
-    (
-        "Choose and compare locks",
-        &["choose", "about", "lease", "compare", "run", "load", "live"],
-    ),
+    ("Choose and compare locks", &["choose", "about", "lease", "compare", "run", "load", "live"]),
     (
         "Test your code",
         &["test", "adapter", "search", "real", "replay", "shrink", "mutants", "judge"],

@@ -148,8 +148,12 @@ impl Choose {
         let registry = Registry::empty().with_entries(locks.into_iter().cloned().collect());
         let registry = self.deployment.deploy(registry, needs.system.clone(), Usage::Limits)?;
         let deployment = registry.deployment();
-        if needs.survives == Some(Loss::Region) && !Setup::new(Scenario::default(), deployment).has_regions() {
-            return Err(CliError::asked("`--survive region` needs several regions; pass `--servers-in` or `--system`"));
+        if needs.survives == Some(Loss::Region)
+            && !Setup::new(Scenario::default(), deployment).has_regions()
+        {
+            return Err(CliError::asked(
+                "`--survive region` needs several regions; pass `--servers-in` or `--system`",
+            ));
         }
         needs.system.hold = deployment.job();
         let locks = Vec::from_iter(&*registry.entries().to_vec().leak());
@@ -190,7 +194,9 @@ impl Choose {
             workload: self.workload.map(Into::into),
             pause: self.pause.unwrap_or(Requirements::default().pause),
             replicas: self.replicas,
-            survives: self.survive.map(|it| if it == Survive::Server { Loss::Server } else { Loss::Region }),
+            survives: self
+                .survive
+                .map(|it| if it == Survive::Server { Loss::Server } else { Loss::Region }),
             same_database: self.same_database,
             checks_tokens: self.fence,
             system: self.numbers.with_lease(self.lease),

@@ -10,10 +10,10 @@ use crate::output::{self, Output, note, progress};
 use crate::stop::end_on_ctrl_c;
 use clap::{Args, value_parser};
 use locklab_contract::text::parse_duration;
-use locklab_formats::leases::LeaseReport;
 use locklab_formats::exit::Exit;
 use locklab_formats::gaps;
 use locklab_formats::html;
+use locklab_formats::leases::LeaseReport;
 use locklab_limits::advice::{LeaseRow, LeaseTime, LimitTable, TradeOff};
 use locklab_limits::deployment::options;
 use locklab_scenarios::deployment::Usage;
@@ -122,9 +122,11 @@ impl Lease {
         }
         // Settings in a name may suit only the leases that are asked for, and not the default.
         let with_leases = |name: String| match named::lock(&name) {
-            Err(_) if name.contains(':') && !self.leases.is_empty() => {
-                self.leases.iter().map(|it| format!("{name},{LEASE}={}ms", it.as_millis())).collect()
-            }
+            Err(_) if name.contains(':') && !self.leases.is_empty() => self
+                .leases
+                .iter()
+                .map(|it| format!("{name},{LEASE}={}ms", it.as_millis()))
+                .collect(),
             _ => vec![name],
         };
         let names = Vec::from_iter(names.into_iter().flat_map(with_leases));

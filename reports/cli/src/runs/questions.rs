@@ -5,8 +5,8 @@ mod searches;
 pub(crate) use searches::Plan;
 
 use crate::error::CliError;
-use crate::options::named::table::runs_case;
 use crate::options::named::library;
+use crate::options::named::table::runs_case;
 use crate::runs::Pairs;
 use locklab_contract::text::parse_duration;
 use locklab_formats::outcomes::Answer;
@@ -112,7 +112,9 @@ pub(crate) fn answer(
     }
     let mut rows = vec![Question::NoFault, Question::HolderPauses, question];
     // A product's known limits depend on its pause limit.
-    rows.retain(|row| *row != Question::HolderPauses || !library::any_in(registry) || *row == question);
+    rows.retain(|row| {
+        *row != Question::HolderPauses || !library::any_in(registry) || *row == question
+    });
     rows.sort();
     rows.dedup();
     let (seeds, calls) = (Seeds::while_in_doubt(1), ReplayCommands::default());

@@ -24,8 +24,8 @@ pub(crate) const LEGEND: [(&str, &str); 4] = [
         "Restart, failover, partition",
         "Unsafe means two holders or a lost update at some timing. A time is the shortest fault that \
          can cause this according to a run or the design; it is not a firm limit. \"None found\" means no violation found, \
-         which is no proof. Single servers get a replica for the failover. The partition is between \
-         the holder and the lock servers.",
+         which is no proof. Single servers get a replica for the failover. The partition cuts the \
+         holder off from the lock servers, and perhaps from the storage.",
     ),
     (
         "Fencing",

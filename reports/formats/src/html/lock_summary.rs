@@ -159,8 +159,7 @@ impl<'a> Seen<'a> {
         let fatal = pauses.iter().filter(|(broken, ..)| *broken).min_by_key(|(_, long, _)| *long);
         let said = |nanos: u64| span(Duration::from_nanos(nanos));
         let is_limited = self.limit("mutual-exclusion", "client-pause-at-most").is_some();
-        let hint =
-            if is_limited { " `locklab lease` finds the longest safe pause." } else { "" };
+        let hint = if is_limited { " `locklab lease` finds the longest safe pause." } else { "" };
         let (tone, text, scenarios) = match (survived, fatal) {
             (None, None) => return None,
             (Some((_, long, at)), None) => {

@@ -70,7 +70,13 @@ fn row(
     };
     let fails = !column.tolerates_pauses() && !matches!(pause.unfenced, Safety::NotTested);
     let is_futile = column.job.as_ref().is_some_and(|job| job.outcome.is_futile());
-    let verdict = if is_futile { " (no work done)" } else if fails { " (too short)" } else { "" };
+    let verdict = if is_futile {
+        " (no work done)"
+    } else if fails {
+        " (too short)"
+    } else {
+        ""
+    };
     let mark = Some(share(column.max_pause_ms, scale.time_ms));
     html! {
         tr class=[fails.then_some("shaded")] {

@@ -19,11 +19,8 @@ pub(super) fn write(table: &OutcomeTable<'_>, page: &mut String) {
             let _ = writeln!(page, "| {} | {} |", line.label, cells.join(" | "));
         }
     }
-    let _ = writeln!(
-        page,
-        "\n{}\n",
-        escaped(&[table.lessons(), table.shortcuts()].concat().join(" "))
-    );
+    let _ =
+        writeln!(page, "\n{}\n", escaped(&[table.lessons(), table.shortcuts()].concat().join(" ")));
     for (name, lock) in names.iter().zip(table.locks()) {
         let _ = writeln!(page, "- **{name}**: {}", escaped(&lock.about));
     }

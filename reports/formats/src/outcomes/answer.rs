@@ -82,7 +82,9 @@ impl Answer {
         };
         if let Some(column) = searches.columns.get(lock) {
             let calm = searches.evidence(lock, Question::NoFault);
-            if let Some(calm) = calm.filter(|_| row != Question::NoFault && column.shortened_job_ms.is_none()) {
+            if let Some(calm) =
+                calm.filter(|_| row != Question::NoFault && column.shortened_job_ms.is_none())
+            {
                 answer.add_harms_without_fault(calm);
             }
             answer.add_column(column);
@@ -92,7 +94,8 @@ impl Answer {
 
     /// A harm that needs no fault occurs with any.
     fn add_harms_without_fault(&mut self, calm: &Evidence) {
-        let all = [(&mut self.unfenced, Some(&calm.unfenced)), (&mut self.fenced, calm.fenced.as_ref())];
+        let all =
+            [(&mut self.unfenced, Some(&calm.unfenced)), (&mut self.fenced, calm.fenced.as_ref())];
         for (own, calm) in all {
             if let Some(SafetyEvidence { harm: Some(harm), limit, .. }) = calm.cloned() {
                 let limit = limit.map(|limit| Limit { tolerated: 0, breaks_at: 0, ..limit });
@@ -102,12 +105,22 @@ impl Answer {
     }
 
     fn add_column(&mut self, column: &Column) {
-        for KnownLimit { tolerated_ms, run, .. } in column.known.iter().filter(|it| it.row == self.question) {
-            let is_lower = |own: &Limit| *tolerated_ms < own.tolerated || !own.companions.is_empty();
+        for KnownLimit { tolerated_ms, run, .. } in
+            column.known.iter().filter(|it| it.row == self.question)
+        {
+            let is_lower =
+                |own: &Limit| *tolerated_ms < own.tolerated || !own.companions.is_empty();
             if self.unfenced.limit().is_none_or(is_lower) {
                 let (tolerated, faults) = (*tolerated_ms, run.description.clone());
-                let limit = Limit { tolerated, breaks_at: tolerated, companions: Vec::new(), is_race: false, faults };
-                self.unfenced = Safety::Unsafe(Harm::TwoHolders, Example::Known(run.clone()), Some(limit));
+                let limit = Limit {
+                    tolerated,
+                    breaks_at: tolerated,
+                    companions: Vec::new(),
+                    is_race: false,
+                    faults,
+                };
+                self.unfenced =
+                    Safety::Unsafe(Harm::TwoHolders, Example::Known(run.clone()), Some(limit));
             }
         }
         // A real library can take longer than its profile.

@@ -36,12 +36,23 @@ impl OutcomeTable<'_> {
     /// Returns the blocks that have any line.
     pub(crate) fn blocks(&self) -> Vec<Block> {
         let is_measured = |it: &Answer| it.survival.is_some();
-        let waits = |it: &Answer| it.stall.as_ref().is_some_and(|it| it.result >= Stall::Millis(NOTABLE_WAIT_MS));
+        let waits = |it: &Answer| {
+            it.stall.as_ref().is_some_and(|it| it.result >= Stall::Millis(NOTABLE_WAIT_MS))
+        };
         let blocks = [
-            ("Without fencing, data is lost beyond", self.harms(Objective::Unfenced)),
-            ("With fencing, data is lost after", self.harms(Objective::Fenced)),
-            ("A healthy holder keeps its job through", self.lines(Objective::Abort, &is_measured)),
-            ("The others wait, typically / at worst", self.lines(Objective::Stall, &waits)),
+            (
+                "Without fencing, the smallest fault that loses data",
+                self.harms(Objective::Unfenced),
+            ),
+            ("With fencing, the smallest fault that loses data", self.harms(Objective::Fenced)),
+            (
+                "The longest job or fault after which a healthy holder still finishes",
+                self.lines(Objective::Abort, &is_measured),
+            ),
+            (
+                "How long the next client waits, typically / at worst",
+                self.lines(Objective::Stall, &waits),
+            ),
             ("Costs", self.costs()),
         ];
         let blocks = blocks.into_iter().filter(|(_, lines)| !lines.is_empty());
@@ -53,25 +64,36 @@ impl OutcomeTable<'_> {
         let line = |row: &Row| {
             let word = |(lock, answer): (usize, &Answer)| {
                 let mut word = answer.word(objective);
-                let is_alone = self.column(&self.locks[lock].name).is_some_and(|it| it.lacks_replicas);
+                let is_alone =
+                    self.column(&self.locks[lock].name).is_some_and(|it| it.lacks_replicas);
                 let is_loss = matches!(row.question, Question::ServerLost | Question::RegionLost);
-                word.text.extend((is_alone && is_loss && objective == Objective::Stall).then_some(" (one server)"));
+                word.text.extend(
+                    (is_alone && is_loss && objective == Objective::Stall)
+                        .then_some(" (one server)"),
+                );
                 word
             };
-            Line { label: row.question.name(), words: row.answers.iter().enumerate().map(word).collect() }
+            Line {
+                label: row.question.name(),
+                words: row.answers.iter().enumerate().map(word).collect(),
+            }
         };
         self.rows.iter().filter(|row| row.answers.iter().any(is_notable)).map(line).collect()
     }
 
     /// Returns the rows in which some lock loses data or was not tested, and one line for all others.
     fn harms(&self, objective: Objective) -> Vec<Line> {
-        let is_notable = |it: &Answer| matches!(it.safety(objective), Safety::Unsafe(..) | Safety::NotTested);
+        let is_notable =
+            |it: &Answer| matches!(it.safety(objective), Safety::Unsafe(..) | Safety::NotTested);
         let mut lines = self.lines(objective, &is_notable);
-        let others = Vec::from_iter(self.rows.iter().filter(|row| !row.answers.iter().any(is_notable)));
+        let others =
+            Vec::from_iter(self.rows.iter().filter(|row| !row.answers.iter().any(is_notable)));
         let weakest = |lock: usize| {
             let answers = others.iter().map(|row| &row.answers[lock]);
-            let open = answers.clone().filter(|it| matches!(it.safety(objective), Safety::NoneFound(_)));
-            let is_timed = |it: &&Answer| it.question.has_size() && it.question != Question::ClocksDrift;
+            let open =
+                answers.clone().filter(|it| matches!(it.safety(objective), Safety::NoneFound(_)));
+            let is_timed =
+                |it: &&Answer| it.question.has_size() && it.question != Question::ClocksDrift;
             let reach = open.clone().filter(is_timed).filter_map(|it| it.reach).min();
             let rank = |it: &&Answer| match it.safety(objective) {
                 Safety::NotAffected(_) => 2,
@@ -80,8 +102,12 @@ impl OutcomeTable<'_> {
             };
             let mut word = answers.min_by_key(rank)?.word(objective);
             if open.count() > 0 {
-                let text = reach.map(|it| format!("none up to {}", size(Question::NoFault, it)));
-                word = Word { text: text.unwrap_or("none found".to_owned()), style: TextStyle::Dim, ..word };
+                let text = reach.map(|it| format!("no loss up to {}", size(Question::NoFault, it)));
+                word = Word {
+                    text: text.unwrap_or("none found".to_owned()),
+                    style: TextStyle::Dim,
+                    ..word
+                };
             }
             Some(word)
         };
@@ -96,9 +122,14 @@ impl OutcomeTable<'_> {
         let line = |label, text: &dyn Fn(&str) -> Option<String>| {
             let texts = Vec::from_iter(self.locks.iter().map(|lock| text(&lock.name)));
             let word = |text: &Option<String>| Word::plain(text.as_deref().unwrap_or("-"));
-            texts.iter().any(Option::is_some).then(|| Line { label, words: texts.iter().map(word).collect() })
+            texts
+                .iter()
+                .any(Option::is_some)
+                .then(|| Line { label, words: texts.iter().map(word).collect() })
         };
-        let cost = |label, text: &dyn Fn(&Costs) -> Option<String>| line(label, &|lock| text(searches.costs.get(lock)?));
+        let cost = |label, text: &dyn Fn(&Costs) -> Option<String>| {
+            line(label, &|lock| text(searches.costs.get(lock)?))
+        };
         let ratio = |count: Option<u64>, unit: f64| Some(format!("{:.1}", count? as f64 / unit));
         let lease = |it: &Column| {
             let kind = if it.renews { "renewed" } else { "fixed" };

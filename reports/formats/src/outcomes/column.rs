@@ -59,7 +59,10 @@ impl OutcomeTable<'_> {
         let mut notes = searches.shortcuts.clone();
         for (lock, column) in self.columns() {
             notes.extend(column.shortened_job_ms.map(|job| {
-                format!("The faults of {lock} meet jobs of up to {}; pass yours with `--hold`.", duration(job))
+                format!(
+                    "The faults of {lock} meet jobs of up to {}; pass yours with `--hold`.",
+                    duration(job)
+                )
             }));
             let cells = searches.evidence.iter().filter(|it| it.protocol == lock && it.shortened);
             let rows = match Vec::from_iter(cells.map(|it| it.row.name())) {

@@ -11,7 +11,12 @@ impl OutcomeTable<'_> {
     /// Returns the sentences that follow from the cells.
     pub(crate) fn lessons(&self) -> Vec<String> {
         let mut lessons = Vec::from_iter(self.need_for_fencing());
-        lessons.extend([Question::ServerLost, Question::RegionLost].map(|it| self.survivors(it)).into_iter().flatten());
+        lessons.extend(
+            [Question::ServerLost, Question::RegionLost]
+                .map(|it| self.survivors(it))
+                .into_iter()
+                .flatten(),
+        );
         lessons.extend(self.dearest());
         lessons.extend(self.harms_despite_fencing());
         lessons.extend(self.fixed_leases());
@@ -25,7 +30,11 @@ impl OutcomeTable<'_> {
     }
 
     /// Returns a sentence about the locks that pass a test, with the verb in the singular or the plural.
-    fn sentence(&self, passes: impl Fn(usize) -> bool, [singular, plural]: [&str; 2]) -> Option<String> {
+    fn sentence(
+        &self,
+        passes: impl Fn(usize) -> bool,
+        [singular, plural]: [&str; 2],
+    ) -> Option<String> {
         let locks = self.locks.iter().enumerate().filter(|(index, _)| passes(*index));
         let names = Vec::from_iter(locks.map(|(_, lock)| &lock.name));
         let subject = match names.len() {
@@ -39,9 +48,16 @@ impl OutcomeTable<'_> {
     }
 
     fn need_for_fencing(&self) -> Option<String> {
-        let is_unsafe = |lock: usize| self.rows.iter().any(|row| row.answers[lock].unfenced.harm().is_some());
+        let is_unsafe =
+            |lock: usize| self.rows.iter().any(|row| row.answers[lock].unfenced.harm().is_some());
         // A lock without a harm may only be untested, so no sentence calls it safe.
-        let sentence = self.sentence(is_unsafe, ["needs fencing", "need fencing"])?;
+        let sentence = self.sentence(
+            is_unsafe,
+            [
+                "needs fencing, a storage that rejects stale tokens",
+                "need fencing, a storage that rejects stale tokens",
+            ],
+        )?;
         Some(sentence.trim_start_matches("Only ").to_owned())
     }
 
@@ -49,7 +65,10 @@ impl OutcomeTable<'_> {
         let waits = self.row(question)?.answers.iter().map(|it| Some(it.stall.as_ref()?.result));
         let waits: Vec<Stall> = waits.collect::<Option<_>>()?;
         let loss = if question == Question::ServerLost { "a lost server" } else { "a lost region" };
-        let (verbs, others) = (["survives", "survive"], ["stops granting after", "stop granting after"]);
+        let (verbs, others) = (
+            ["keeps granting after", "keep granting after"],
+            ["stops granting after", "stop granting after"],
+        );
         let sentence = |is_served: bool, [singular, plural]: [&str; 2]| {
             let passes = |lock: usize| matches!(waits[lock], Stall::Millis(_)) == is_served;
             self.sentence(passes, [&format!("{singular} {loss}"), &format!("{plural} {loss}")])
@@ -78,46 +97,68 @@ impl OutcomeTable<'_> {
             let others = |it: &Answer| it.fenced.limit().map_or(0, |limit| limit.companions.len());
             let Some(answer) = losses.min_by_key(|it| others(it)) else { continue };
             let others = answer.fenced.limit().and_then(|limit| companions(&limit.companions));
-            let clause = answer.question.clause().to_owned() + &others.map(|it| format!(" during {it}")).unwrap_or_default();
+            let clause = answer.question.clause().to_owned()
+                + &others.map(|it| format!(" during {it}")).unwrap_or_default();
             match groups.iter_mut().find(|(known, _)| *known == clause) {
                 Some((_, names)) => names.push(&lock.name),
                 None => groups.push((clause, vec![&lock.name])),
             }
         }
-        let clauses = Vec::from_iter(groups.iter().map(|(clause, names)| format!("{} if {clause}", list(names))));
+        let clauses = Vec::from_iter(
+            groups.iter().map(|(clause, names)| format!("{} if {clause}", list(names))),
+        );
         (!clauses.is_empty()).then(|| format!("Fencing fails for {}.", clauses.join(", and for ")))
     }
 
     /// Names the locks whose jobs use up their lease, if others renew theirs and tolerate longer pauses.
     fn fixed_leases(&self) -> Option<String> {
         let answers = self.locks.iter().zip(&self.row(Question::HolderPauses)?.answers);
-        let limits = answers.filter_map(|(lock, it)| Some((&lock.name, self.column(&lock.name)?, it.unfenced.limit()?.tolerated)));
+        let limits = answers.filter_map(|(lock, it)| {
+            Some((&lock.name, self.column(&lock.name)?, it.unfenced.limit()?.tolerated))
+        });
         let (renewed, fixed): (Vec<_>, Vec<_>) = limits.partition(|(_, column, _)| column.renews);
         let is_worse = |(_, own, limit): &&(_, &Column, u64)| {
-            renewed.iter().any(|(_, other, longer)| other.lease_ms == own.lease_ms && longer > limit)
+            renewed
+                .iter()
+                .any(|(_, other, longer)| other.lease_ms == own.lease_ms && longer > limit)
         };
         let names = list(fixed.iter().filter(is_worse).map(|(name, ..)| name));
-        (!names.is_empty()).then(|| format!("A fixed lease lowers the amounts of {names}."))
+        (!names.is_empty()).then(|| format!("Without renewals, shorter faults break {names}."))
     }
 
     /// Names the setting that exposes some locks to a fault that others withstand.
     fn decisive_setting(&self, row: &Row) -> Option<String> {
         let harms = |answer: &Answer| answer.safety(Objective::Unfenced).harm().is_some();
         let cause = |(lock, _): (&crate::report::ReportProtocol, _)| {
-            Some(format!("`{}` exposes {}", self.column(&lock.name)?.causes.get(&row.question)?, lock.name))
+            Some(format!(
+                "`{}` exposes {}",
+                self.column(&lock.name)?.causes.get(&row.question)?,
+                lock.name
+            ))
         };
         let exposed = self.locks.iter().zip(&row.answers).filter(|(_, answer)| harms(answer));
         let causes = list(exposed.filter_map(cause));
-        (!causes.is_empty()).then(|| format!("The setting {causes} when {}.", row.question.clause()))
+        (!causes.is_empty())
+            .then(|| format!("The setting {causes} when {}.", row.question.clause()))
     }
 
     /// Says which holders outlast the user's pause if it is an outage of the servers.
     fn stated_outage(&self) -> Option<String> {
         let (row, outage) = (self.row(Question::ServerRestarts)?, self.searches?.stated_pause_ms?);
-        let limits: Vec<_> = row.answers.iter().map(|it| Some(it.survival.as_ref()?.up_to)).collect::<Option<_>>()?;
+        let limits: Vec<_> = row
+            .answers
+            .iter()
+            .map(|it| Some(it.survival.as_ref()?.up_to))
+            .collect::<Option<_>>()?;
         let keeps = |lock: usize| limits[lock].is_none_or(|limit| limit >= outage);
         let outage = format!("an outage of {}", exact_duration(outage));
-        self.sentence(keeps, [&format!("keeps its job through {outage}"), &format!("keep their jobs through {outage}")])
-            .or(Some(format!("No holder keeps its job through {outage}; a longer `lease` helps.")))
+        self.sentence(
+            keeps,
+            [
+                &format!("keeps its job through {outage}"),
+                &format!("keep their jobs through {outage}"),
+            ],
+        )
+        .or(Some(format!("No holder keeps its job through {outage}; a longer `lease` helps.")))
     }
 }

@@ -108,7 +108,8 @@ impl Searches {
     fn add_columns(&mut self, later: BTreeMap<String, Column>) {
         let time = |it: LeaseTime| it.millis().map_or(Stall::Endless, Stall::Millis);
         for (known, later) in self.columns.values_mut().zip(later.into_values()) {
-            if later.takeover != LeaseTime::NotTested && time(later.takeover) > time(known.takeover) {
+            if later.takeover != LeaseTime::NotTested && time(later.takeover) > time(known.takeover)
+            {
                 known.takeover = later.takeover;
             }
             if time(later.tolerated_pause) < time(known.tolerated_pause) {

@@ -10,7 +10,12 @@ use locklab_scenarios::questions::{Harm, Question, RunId};
 use std::time::Duration;
 
 /// Adds what else a report knows to the answer of its searches, if it has any.
-pub(super) fn answer(report: &Report, lock: &str, row: Question, searched: Option<Answer>) -> Answer {
+pub(super) fn answer(
+    report: &Report,
+    lock: &str,
+    row: Question,
+    searched: Option<Answer>,
+) -> Answer {
     let mut answer = searched.unwrap_or_else(|| without_search(report, lock, row));
     let column = report.searches.as_ref().and_then(|searches| searches.columns.get(lock));
     add_violations(report, lock, column, row, &mut answer);

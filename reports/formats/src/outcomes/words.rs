@@ -42,9 +42,11 @@ pub(super) fn companions(all: &[Companion]) -> Option<String> {
 /// Formats a wait, to two digits.
 fn wait(stall: Stall) -> String {
     match stall {
-        Stall::Millis(millis @ ..9_950) => format!("{} s", ((millis + 50) / 100).max(1) as f64 / 10.0),
+        Stall::Millis(millis @ ..9_950) => {
+            format!("{} s", ((millis + 50) / 100).max(1) as f64 / 10.0)
+        }
         Stall::Millis(millis) => duration(millis.saturating_add(500) / 1_000 * 1_000),
-        Stall::UntilHealed => "until it ends".to_owned(),
+        Stall::UntilHealed => "until healed".to_owned(),
         Stall::Endless => "forever".to_owned(),
     }
 }
@@ -73,23 +75,34 @@ impl Answer {
     /// A harm that is not the `usual` one or worse is named.
     fn safety_word(&self, safety: &Safety, usual: Harm) -> Word {
         let (mut text, style) = match (safety, self.reach) {
-            (Safety::Unsafe(harm, _, Some(limit)), _) if *harm >= usual => (self.amount(limit), TextStyle::Bad),
+            (Safety::Unsafe(harm, _, Some(limit)), _) if *harm >= usual => {
+                (self.amount(limit), TextStyle::Bad)
+            }
             (Safety::Unsafe(.., Some(limit)), _) => {
                 (format!("{}: {}", safety.words(), self.amount(limit)), TextStyle::Bad)
             }
             (Safety::NoneFound(_), Some(reach @ 1..)) => {
-                (format!("none up to {}", size(self.question, reach)), TextStyle::Dim)
+                (format!("no loss up to {}", size(self.question, reach)), TextStyle::Dim)
             }
             (Safety::Unsafe(..), _) => (safety.words().to_owned(), TextStyle::Bad),
-            (Safety::Safe(_) | Safety::NotAffected(_), _) => (safety.words().to_owned(), TextStyle::Good),
+            (Safety::Safe(_) | Safety::NotAffected(_), _) => {
+                (safety.words().to_owned(), TextStyle::Good)
+            }
             (Safety::NoWork(_), _) => (safety.words().to_owned(), TextStyle::Notable),
             _ => (safety.words().to_owned(), TextStyle::Dim),
         };
         let limit = safety.limit();
         text.extend(limit.is_some_and(|it| it.is_race).then_some(RACE_MARK));
-        text.extend(matches!(safety, Safety::Unsafe(_, Example::Known(_), _)).then_some(KNOWN_MARK));
+        text.extend(
+            matches!(safety, Safety::Unsafe(_, Example::Known(_), _)).then_some(KNOWN_MARK),
+        );
         let is_time = self.question.has_size() && self.question != Question::ClocksDrift;
-        Word { text, style, example: safety.example(), millis: limit.map(|it| it.tolerated).filter(|_| is_time) }
+        Word {
+            text,
+            style,
+            example: safety.example(),
+            millis: limit.map(|it| it.tolerated).filter(|_| is_time),
+        }
     }
 
     /// States the faults that a harm needs.
@@ -112,22 +125,34 @@ impl Answer {
         let (text, style) = match (self.question, survival.up_to) {
             (Question::NoFault, None) => ("any job".to_owned(), TextStyle::Good),
             (Question::NoFault, Some(0)) => ("no job".to_owned(), TextStyle::Notable),
-            (Question::NoFault, Some(job)) => (format!("jobs of up to {}", duration(job)), TextStyle::Notable),
-            (question, None) => (if question.has_size() { "any" } else { "yes" }.to_owned(), TextStyle::Good),
+            (Question::NoFault, Some(job)) => {
+                (format!("jobs of up to {}", duration(job)), TextStyle::Notable)
+            }
+            (question, None) => {
+                (if question.has_size() { "any" } else { "yes" }.to_owned(), TextStyle::Good)
+            }
             (_, Some(0)) => ("no".to_owned(), TextStyle::Notable),
             (_, Some(size)) => (duration(size), TextStyle::Plain),
         };
-        Some(Word { text, style, example: Some(Example::Run(survival.run.clone())), millis: survival.up_to })
+        Some(Word {
+            text,
+            style,
+            example: Some(Example::Run(survival.run.clone())),
+            millis: survival.up_to,
+        })
     }
 
     fn wait_word(&self) -> Option<Word> {
         let stall = self.stall.as_ref()?;
         let worst = wait(stall.result) + if self.starves { " for some" } else { "" };
         let text = match self.typical_stall.map(wait).filter(|typical| *typical != worst) {
-            Some(typical) if !self.starves || self.typical_stall < Some(stall.result) => format!("{typical} / {worst}"),
+            Some(typical) if !self.starves || self.typical_stall < Some(stall.result) => {
+                format!("{typical} / {worst}")
+            }
             _ => worst,
         };
-        let style = if stall.result == Stall::Endless { TextStyle::Notable } else { TextStyle::Plain };
+        let style =
+            if stall.result == Stall::Endless { TextStyle::Notable } else { TextStyle::Plain };
         let millis = if let Stall::Millis(millis) = stall.result { Some(millis) } else { None };
         Some(Word { text, style, example: Some(Example::Run(stall.run.clone())), millis })
     }

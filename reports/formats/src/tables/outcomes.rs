@@ -19,7 +19,9 @@ pub(super) fn outcomes(table: &OutcomeTable<'_>, terminal: &Terminal) -> String 
     } else {
         let names = Vec::from_iter(table.locks().iter().map(|lock| &lock.name));
         page += &grid("", &names, &table.blocks(), terminal);
-        page.extend(Some(table.lessons().join(" ")).filter(|it| !it.is_empty()).map(|it| paragraph(&it)));
+        page.extend(
+            Some(table.lessons().join(" ")).filter(|it| !it.is_empty()).map(|it| paragraph(&it)),
+        );
     }
     let (introduction, command) = table.command();
     let help = [table.shortcuts(), vec![table.legend(), introduction]].concat().join(" ");
@@ -30,12 +32,15 @@ pub(super) fn outcomes(table: &OutcomeTable<'_>, terminal: &Terminal) -> String 
 fn grid(corner: &str, names: &[&String], blocks: &[Block], terminal: &Terminal) -> String {
     let length = |text: &str| text.chars().count();
     let lines = || blocks.iter().flat_map(|block| &block.lines);
-    let labels = lines().map(|line| length(line.label)).chain([length(corner)]).max().unwrap_or(0) + GAP;
+    let labels =
+        lines().map(|line| length(line.label)).chain([length(corner)]).max().unwrap_or(0) + GAP;
     let width = |lock: usize| {
         let texts = lines().map(|line| &line.words[lock].text).chain([names[lock]]);
         texts.map(|text| length(text)).max().unwrap_or(0) + GAP
     };
-    let cell = |style, text: &str, width: usize| terminal.paint(style, text) + &" ".repeat(width - length(text));
+    let cell = |style, text: &str, width: usize| {
+        terminal.paint(style, text) + &" ".repeat(width - length(text))
+    };
     let (mut page, mut remaining) = (String::new(), (0..names.len()).peekable());
     while let Some(first) = remaining.next() {
         let (mut locks, mut used) = (vec![first], labels + width(first) - GAP);
@@ -49,7 +54,9 @@ fn grid(corner: &str, names: &[&String], blocks: &[Block], terminal: &Terminal) 
             let rule = "─".repeat(used.saturating_sub(length(title) + 1));
             rows.push(format!("{} {rule}", terminal.paint(TextStyle::Bold, title)));
             rows.extend(lines.iter().map(|line| {
-                let cells = locks.iter().map(|it| cell(line.words[*it].style, &line.words[*it].text, width(*it)));
+                let cells = locks
+                    .iter()
+                    .map(|it| cell(line.words[*it].style, &line.words[*it].text, width(*it)));
                 cell(TextStyle::Plain, line.label, labels) + &String::from_iter(cells)
             }));
         }

@@ -166,6 +166,7 @@ fn draw_case(random: &mut Random) -> (Requirements, &'static RegisteredLock) {
         workload: Some(random.pick(&kinds)),
         pause: millis(random.log_uniform(100, 300_000)),
         replicas: random.pick(&[None, Some(true), Some(false)]),
+        survives: None,
         same_database: random.one_in(3),
         checks_tokens: random.one_in(3),
         system,
@@ -239,7 +240,10 @@ fn run_case(case: u64) -> Result<(bool, usize), String> {
         let command = run.replay.split_once(" -- ").map_or(&*run.replay, |(_, command)| command);
         let words = Vec::from_iter(command.split(' ').skip_while(|word| *word != "run"));
         let story = crate::program::stdout(&crate::program::locklab(&words));
-        if !["mutual-exclusion violated", "no-lost-update violated"].iter().any(|it| story.contains(it)) {
+        if !["mutual-exclusion violated", "no-lost-update violated"]
+            .iter()
+            .any(|it| story.contains(it))
+        {
             return Err(context(format!("{} has no violation", run.replay)));
         }
     }

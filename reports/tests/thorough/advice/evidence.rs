@@ -5,6 +5,7 @@ use crate::program::{locklab, stdout};
 use locklab_limits::advice::compared_locks;
 use locklab_limits::limits::{Trial, known, measured};
 use locklab_limits::validation::Pair;
+use locklab_scenarios::questions::Question;
 use locklab_scenarios::scenario::Scenario;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -33,7 +34,12 @@ fn each_known_violation_changes_its_cell() {
         let (product, run) = (violation.product, violation.violation());
         let scenario = known::scenario(&run.scenario).expect("its file is valid");
         let found = limits(&system_of(&scenario, violation.lease_ms.is_some()), product);
-        let cell = &found[format!("{:?}", violation.hazard).to_lowercase()];
+        let cell = &found[match violation.row {
+            Question::HolderPauses => "pause",
+            Question::HolderPartitioned => "partition",
+            Question::ServerRestarts => "restart",
+            _ => "failover",
+        }];
         match cell["pause_ms"].as_u64() {
             Some(limit) => assert!(limit < run.size_ms, "{}: {cell}", run.scenario),
             None => assert_eq!(cell["verdict"], "unsafe", "{}", run.scenario),
@@ -165,7 +171,11 @@ fn a_brief_partition_is_not_harmless_if_the_job_nearly_fills_the_lease() {
 #[test]
 fn lease_and_compare_name_the_source_of_a_limit_that_is_not_simulated() {
     assert_prints("lease consul --leases 60s", 0, &["60 s 15 s", "not simulated: by its design"]);
-    assert_prints("run holder-partitioned etcd-mutex", 0, &["does not show this result, but by its design"]);
+    assert_prints(
+        "run holder-partitioned etcd-mutex",
+        0,
+        &["does not show this result, but by its design"],
+    );
 }
 
 #[test]

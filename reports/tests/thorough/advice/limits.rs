@@ -7,14 +7,16 @@ use locklab_scenarios::scenario::{Overrides, Scenario};
 use std::time::Duration;
 
 fn limit(lock: &str, row: Question, numbers: &Overrides) -> Option<Limit> {
-    let entry = program::locks().entry(lock).expect("a known lock").deployed(&numbers.clone().into());
+    let entry =
+        program::locks().entry(lock).expect("a known lock").deployed(&numbers.clone().into());
     let setup = Setup::of(&entry, Scenario::default());
     let task = Task { seed: 1, effort: Task::EFFORT, goals: Goals::Safety };
     Subject::new(&entry, &setup).search(row, task, &|| true).unfenced.limit
 }
 
 fn pause_limit(lock: &str, numbers: &Overrides) -> (f64, f64) {
-    let limit = limit(lock, Question::HolderPauses, numbers).unwrap_or_else(|| panic!("{lock} has no limit"));
+    let limit = limit(lock, Question::HolderPauses, numbers)
+        .unwrap_or_else(|| panic!("{lock} has no limit"));
     (limit.tolerated as f64 / 1e3, limit.breaks_at as f64 / 1e3)
 }
 
@@ -40,11 +42,8 @@ fn pause_limits_are_at_most_two_percent_below_the_closed_form() {
         for (lease, job) in [(10.0, 0.01), (15.0, 11.0), (60.0, 25.0)] {
             let [lease_time, job_time] =
                 [lease, job].map(|time| Some(Duration::from_secs_f64(time)));
-            let conditions = Overrides {
-                lease: lease_time,
-                hold: job_time,
-                ..Overrides::default()
-            };
+            let conditions =
+                Overrides { lease: lease_time, hold: job_time, ..Overrides::default() };
             let (expected, (tolerated, fails_at)) =
                 (closed_form(lease, job), pause_limit(lock, &conditions));
             let found = format!(
@@ -86,10 +85,8 @@ fn no_round_trip_time_lifts_a_limit_above_the_closed_form() {
 #[test]
 fn clock_drift_lowers_the_limit_as_the_closed_form_predicts() {
     let lease = Some(Duration::from_secs(30));
-    let (tolerated, _) = pause_limit(
-        "redisson",
-        &Overrides { lease, clock_rate: Some(10), ..Overrides::default() },
-    );
+    let (tolerated, _) =
+        pause_limit("redisson", &Overrides { lease, clock_rate: Some(10), ..Overrides::default() });
     let expected = 30.0 / 1.1 - 10.0 / 0.9;
     assert!((expected * 0.98..=expected).contains(&tolerated), "{tolerated}");
 }

@@ -31,7 +31,13 @@ impl Drawn {
         let lease = between(1_000.0, 600_000.0);
         let round_trip = between(4.0, (lease / 50.0).min(100.0));
         let job = between(lease / 20.0, lease * 3.0);
-        Self { lease_ms: lease as u64, job_ms: job as u64, round_trip_ms: round_trip as u64, regions, servers }
+        Self {
+            lease_ms: lease as u64,
+            job_ms: job as u64,
+            round_trip_ms: round_trip as u64,
+            regions,
+            servers,
+        }
     }
 
     pub(crate) fn name(self, lock: &str) -> String {
@@ -47,14 +53,15 @@ impl Drawn {
     }
 
     pub(crate) fn deploy(self, lock: &RegisteredLock) -> (RegisteredLock, Setup) {
-        let [lease, hold, round_trip] =
-            [self.lease_ms, self.job_ms, self.round_trip_ms].map(|it| Some(Duration::from_millis(it)));
+        let [lease, hold, round_trip] = [self.lease_ms, self.job_ms, self.round_trip_ms]
+            .map(|it| Some(Duration::from_millis(it)));
         let regions = REGIONS[..self.regions].iter().filter(|_| self.regions > 1);
         let regions = Vec::from_iter(regions.map(ToString::to_string));
         let placement = Placement { servers: regions.clone(), clients: regions };
         let numbers = Overrides { lease, hold, round_trip, ..Overrides::default() };
         let deployment = Deployment::new(None, numbers, placement).unwrap();
-        let entry = Registry::builtin().entry(&self.name(lock.name())).unwrap().deployed(&deployment);
+        let entry =
+            Registry::builtin().entry(&self.name(lock.name())).unwrap().deployed(&deployment);
         let setup = Setup::of(&entry, Scenario::default());
         (entry, setup)
     }
@@ -64,9 +71,11 @@ impl Drawn {
 fn misses(lock: &str, drawn: Drawn) -> Vec<String> {
     let (entry, setup) = drawn.deploy(Registry::builtin().entry(lock).unwrap());
     let subject = Subject::new(&entry, &setup);
-    let search = |row, goals| subject.search(row, Task { seed: 1, effort: Task::EFFORT, goals }, &|| true);
+    let search =
+        |row, goals| subject.search(row, Task { seed: 1, effort: Task::EFFORT, goals }, &|| true);
     let limit = |row| search(row, Goals::Safety).unfenced.limit.map(|it| it.tolerated);
-    let [lease, job, round_trip] = [drawn.lease_ms, drawn.job_ms, drawn.round_trip_ms].map(|it| it as f64);
+    let [lease, job, round_trip] =
+        [drawn.lease_ms, drawn.job_ms, drawn.round_trip_ms].map(|it| it as f64);
     // The lease starts before the grant, and the holder reads and writes within it.
     let busy = job + 2.0 * round_trip;
     let trusted = 0.8 * lease;

@@ -42,14 +42,16 @@ fn a_fault_on_a_region_hits_every_node_in_it() {
 
 #[test]
 fn the_latency_is_that_of_the_farthest_region() {
-    let results = Project::new().compare("raft --servers-in a,b,c --clients-in a,b,c --rtt 70ms --seeds 1");
+    let results =
+        Project::new().compare("raft --servers-in a,b,c --clients-in a,b,c --rtt 70ms --seeds 1");
     assert_eq!(latency_us(&results, "raft").unwrap() / 10_000, 14);
 }
 
 #[test]
 fn choose_can_require_that_the_lock_survives_a_loss() {
     let recommended = |options: &str| {
-        let page = Project::new().page(&format!("choose --impact waste --have redisson,kazoo --json {options}"));
+        let page = Project::new()
+            .page(&format!("choose --impact waste --have redisson,kazoo --json {options}"));
         serde_json::from_str::<Value>(&page).unwrap()["recommended"].to_string()
     };
     let regions = "--servers-in a,b,c --rtt 20ms --replicas no";

@@ -108,7 +108,10 @@ fn a_limit_depends_on_neither_the_name_nor_how_events_are_recorded() {
     for row in [HolderPartitioned, ServerLosesDisk] {
         let own = search(&own_lock("persist", "always", Disguise::default()), row);
         let built_in = search(&built_in(&["ttl"]), row);
-        assert_eq!((own.unfenced.limit, own.survival), (built_in.unfenced.limit, built_in.survival));
+        assert_eq!(
+            (own.unfenced.limit, own.survival),
+            (built_in.unfenced.limit, built_in.survival)
+        );
     }
 }
 
@@ -225,7 +228,9 @@ fn a_lock_that_passes_on_at_once_can_overtake_the_write_of_a_killed_holder() {
 fn a_row_is_not_blamed_for_the_harm_of_a_partition() {
     let drift = |lock| search(&built_in(&[lock]), ClocksDrift).unfenced.limit;
     // A partition alone gives this lock two holders, so it is no evidence against its clocks.
-    assert!(drift("ttl-watchdog-silent").is_none_or(|it| it.companions.is_empty() && it.tolerated > 0));
+    assert!(
+        drift("ttl-watchdog-silent").is_none_or(|it| it.companions.is_empty() && it.tolerated > 0)
+    );
     assert_eq!(drift("raft").map(|it| it.companions.len()), Some(1));
 }
 

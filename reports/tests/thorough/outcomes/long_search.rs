@@ -9,7 +9,8 @@ const DEPLOYMENTS: u64 = 10;
 
 /// The amounts of a row. Each is the number of other faults that a harm needs, and a size.
 fn amounts(evidence: &Evidence) -> [Option<(usize, u64)>; 3] {
-    let harm = |it: &SafetyEvidence| it.limit.as_ref().map(|it| (it.companions.len(), it.tolerated));
+    let harm =
+        |it: &SafetyEvidence| it.limit.as_ref().map(|it| (it.companions.len(), it.tolerated));
     let survival = evidence.survival.as_ref().and_then(|it| Some((0, it.up_to?)));
     [harm(&evidence.unfenced), evidence.fenced.as_ref().and_then(harm), survival]
 }
@@ -20,18 +21,30 @@ fn assert_nothing_lower(lock: &str) {
         let (entry, setup) = drawn.deploy(&built_in(&[lock]).entries()[0]);
         let subject = Subject::new(&entry, &setup);
         for row in Question::ALL {
-            let search = |seed| subject.search(row, Task { seed, effort: Task::EFFORT, goals: Goals::All }, &|| true);
+            let search = |seed| {
+                subject
+                    .search(row, Task { seed, effort: Task::EFFORT, goals: Goals::All }, &|| true)
+            };
             let usual = search(1);
             let long = (2..=BUDGET).map(search).fold(usual.clone(), Evidence::and);
             assert_eq!(long.broken_promises, [], "{drawn:?}");
             for (usual, long) in amounts(&usual).into_iter().zip(amounts(&long)) {
-                let least = usual.map_or((usize::MAX, 0), |(faults, size)| (faults, size - size / 20));
+                let least =
+                    usual.map_or((usize::MAX, 0), |(faults, size)| (faults, size - size / 20));
                 total += usize::from(long.is_some());
-                lower.extend(long.filter(|it| *it < least).map(|it| format!("{row:?}: {it:?}, not {usual:?}, in {drawn:?}")));
+                lower.extend(
+                    long.filter(|it| *it < least)
+                        .map(|it| format!("{row:?}: {it:?}, not {usual:?}, in {drawn:?}")),
+                );
             }
         }
     }
-    assert!(lower.is_empty(), "{} of {total} amounts of {lock} are lower:\n{}", lower.len(), lower.join("\n"));
+    assert!(
+        lower.is_empty(),
+        "{} of {total} amounts of {lock} are lower:\n{}",
+        lower.len(),
+        lower.join("\n")
+    );
 }
 
 macro_rules! long_searches {

@@ -33,7 +33,8 @@ fn assert_covered(scenario: &Scenario, name: &str, row: Question) -> bool {
         let place = format!("{name} in {}, seed {seed}: {cell:?}", scenario.name);
         let outcome = lock.run(scenario, seed, Recording::Nothing);
         for (guarantee, _) in outcome.verdicts.iter().filter(|(_, verdict)| verdict.is_broken()) {
-            let worst = cells.iter().take(if is_single { 1 } else { 2 }).map(|it| it.unfenced.harm()).max();
+            let worst =
+                cells.iter().take(if is_single { 1 } else { 2 }).map(|it| it.unfenced.harm()).max();
             assert!(Some(Harm::unfenced(*guarantee)) <= worst, "{place}");
             assert!(Harm::fenced(*guarantee, is_fenced) <= cell.fenced.harm(), "{place}");
             is_bad |= Harm::unfenced(*guarantee).is_some();

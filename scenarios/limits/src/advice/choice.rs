@@ -108,7 +108,8 @@ impl Candidate {
         let fencing = fencing.into_iter().filter(|(is_there, _)| needs.correctness && *is_there);
         let fitted_lease = fitted_lease(entry, needs);
         let lease = needs.system.lease.or(fitted_lease);
-        let deployment = entry.deployment().or(&Overrides { lease, hold: needs.job(), ..needs.system });
+        let deployment =
+            entry.deployment().or(&Overrides { lease, hold: needs.job(), ..needs.system });
         let has_regions = Setup::new(Scenario::default(), &deployment).has_regions();
         let scope = Scope {
             replicas: needs.replicas,
@@ -161,9 +162,11 @@ impl Candidate {
         {
             "It would keep one transaction open, and its writes uncommitted, for as long as the \
              leader runs."
-        } else if needs.survives == Some(Loss::Server) && self.limits.outlives_server == Some(false) {
+        } else if needs.survives == Some(Loss::Server) && self.limits.outlives_server == Some(false)
+        {
             "It stops granting when a server is lost."
-        } else if needs.survives == Some(Loss::Region) && self.limits.outlives_region == Some(false) {
+        } else if needs.survives == Some(Loss::Region) && self.limits.outlives_region == Some(false)
+        {
             "It stops granting when a region is lost."
         } else if !needs.correctness || is_fenced || self.limits.fault_free != FaultOutcome::Safe {
             return None;

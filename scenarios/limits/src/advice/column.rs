@@ -16,8 +16,10 @@ use std::collections::BTreeMap;
 const USUAL_PAUSE_MS: u64 = 15_000;
 
 /// For some rows, the setting that decides whether their fault does harm, and its safe value.
-const DECISIVE: [(Question, &str, &str); 2] =
-    [(Question::ClockJumps, "expiry", "monotonic"), (Question::ServerRestarts, "persist", "always")];
+const DECISIVE: [(Question, &str, &str); 2] = [
+    (Question::ClockJumps, "expiry", "monotonic"),
+    (Question::ServerRestarts, "persist", "always"),
+];
 
 /// A lock with the settings and the jobs of its column.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
@@ -118,8 +120,15 @@ impl JobTrial {
             _ if calm.unfenced.harm.is_some() => JobOutcome::Overlaps,
             longest => longest.map_or(JobOutcome::Finishes, JobOutcome::Aborts),
         };
-        let handover_ms = if let Some(Stall::Millis(wait)) = calm.typical_stall { Some(wait) } else { None };
-        Some(Self { stated_ms, simulated_ms: calm.reach?, outcome, handover_ms, run: survival.run.clone() })
+        let handover_ms =
+            if let Some(Stall::Millis(wait)) = calm.typical_stall { Some(wait) } else { None };
+        Some(Self {
+            stated_ms,
+            simulated_ms: calm.reach?,
+            outcome,
+            handover_ms,
+            run: survival.run.clone(),
+        })
     }
 }
 
@@ -136,7 +145,10 @@ impl Column {
         ];
         let settings = entry.settings(setup.base()).unwrap_or_default();
         let cause = |(row, key, safe): (Question, &str, &str)| {
-            let value = settings.get(key)?.as_str().filter(|it| *it != safe && entry.description().has(key))?;
+            let value = settings
+                .get(key)?
+                .as_str()
+                .filter(|it| *it != safe && entry.description().has(key))?;
             Some((row, format!("{key} = {value}")))
         };
         let calm = rows.iter().find(|it| it.row == Question::NoFault);
@@ -180,7 +192,9 @@ fn known_limits(entry: &RegisteredLock, limits: &LockLimits) -> Vec<KnownLimit> 
 fn too_slow(entry: &RegisteredLock, subject: &Subject<'_>) -> Option<String> {
     let (name, why) = (entry.name(), subject.why_too_slow()?);
     let raised = subject.sufficient_timeouts().into_iter();
-    let fix = match list(raised.map(|(key, time)| format!("`{key}` to {}", exact_duration(millis(time))))) {
+    let fix = match list(
+        raised.map(|(key, time)| format!("`{key}` to {}", exact_duration(millis(time)))),
+    ) {
         settings if settings.is_empty() => String::new(),
         settings => format!(" Raise {settings}."),
     };

@@ -60,12 +60,18 @@ pub(super) fn apply(lock: &RegisteredLock, limits: &mut LockLimits) {
 }
 
 /// Returns the violations that apply to a product with its stated settings.
-pub(super) fn applicable(lock: &RegisteredLock, product: &Product, limits: &LockLimits) -> Vec<Finding> {
+pub(super) fn applicable(
+    lock: &RegisteredLock,
+    product: &Product,
+    limits: &LockLimits,
+) -> Vec<Finding> {
     let mut found = findings(product, &system(lock), limits);
     // A run that lost a lock in a restart of a stock server says nothing about one that syncs.
     if lock.stated_settings().contains_key("persist") {
         found.retain(|it| {
-            it.row != Question::ServerRestarts || it.run.scenario.is_empty() || it.fails_at_ms > BRIEF_MS
+            it.row != Question::ServerRestarts
+                || it.run.scenario.is_empty()
+                || it.fails_at_ms > BRIEF_MS
         });
     }
     found
@@ -74,7 +80,8 @@ pub(super) fn applicable(lock: &RegisteredLock, product: &Product, limits: &Lock
 /// Returns the numbers of a lock's deployment, with the longest round trip of its network.
 fn system(lock: &RegisteredLock) -> Overrides {
     let (network, numbers) = (lock.deployment().network(), lock.deployment().numbers());
-    let longest = network.and_then(|it| locklab_scenarios::deployment::delays(it).map(|it| it.longest()).max());
+    let longest = network
+        .and_then(|it| locklab_scenarios::deployment::delays(it).map(|it| it.longest()).max());
     Overrides { round_trip: longest.map(|delay| delay * 2).or(numbers.round_trip), ..*numbers }
 }
 
@@ -87,11 +94,7 @@ pub(super) fn version(product: &Product) -> Option<&str> {
 }
 
 /// Returns the violations that apply to the lease and the job of these simulated limits.
-fn findings(
-    product: &Product,
-    conditions: &Overrides,
-    limits: &LockLimits,
-) -> Vec<Finding> {
+fn findings(product: &Product, conditions: &Overrides, limits: &LockLimits) -> Vec<Finding> {
     let mut found = Vec::new();
     let mut add_run = |row, tolerated_ms, violation: &Violation, arguments: &str| {
         let Violation { scenario, seed, description, size_ms, job_ms, .. } = violation;
@@ -165,13 +168,8 @@ fn label(measured: &Measurement, conditions: &Overrides, limits: &mut LockLimits
 
 /// Lowers the pause limit, from which the design derives the sizes of other faults. Earlier evidence
 /// wins a tie, because it is easier to replay.
-fn lower_pause_limit(
-    product: &Product,
-    conditions: &Overrides,
-    limits: &mut LockLimits,
-) {
-    for Finding { row, tolerated_ms, fails_at_ms, run } in findings(product, conditions, limits)
-    {
+fn lower_pause_limit(product: &Product, conditions: &Overrides, limits: &mut LockLimits) {
+    for Finding { row, tolerated_ms, fails_at_ms, run } in findings(product, conditions, limits) {
         if row == Question::HolderPauses
             && let Some(limit) = limits.tolerated_pause_ms().filter(|limit| *limit > tolerated_ms)
         {

@@ -6,9 +6,7 @@ use super::searched::{Searched, wait_ms};
 use super::{design, evidence};
 use crate::wording::millis;
 use locklab_protocols::profiles;
-use locklab_scenarios::questions::{
-    Evidence, Goals, Question, Setup, Subject, Task,
-};
+use locklab_scenarios::questions::{Evidence, Goals, Question, Setup, Subject, Task};
 use locklab_scenarios::registry::RegisteredLock;
 use locklab_scenarios::scenario::Scenario;
 use locklab_sim::runs_are_stopped;
@@ -103,7 +101,10 @@ pub(super) fn search<T>(
     let effort = if entry.is_real_library() { Task::SLOW_EFFORT * 2 } else { Task::EFFORT };
     let of_row = |(row, goals): &(Question, Goals)| {
         let task = |seed| Task { seed, effort, goals: *goals };
-        let found = scope.seeds.clone().map(|seed| subject.search(*row, task(seed), &|| !runs_are_stopped()));
+        let found = scope
+            .seeds
+            .clone()
+            .map(|seed| subject.search(*row, task(seed), &|| !runs_are_stopped()));
         found.fold(subject.untested(*row), Evidence::and)
     };
     let rows: Vec<Evidence> = rows.par_iter().with_max_len(1).map(of_row).collect();
@@ -113,7 +114,8 @@ pub(super) fn search<T>(
 /// Returns the limits of the simulation alone.
 pub(super) fn simulate(entry: &RegisteredLock, scope: &Scope) -> LockLimits {
     use Question::*;
-    let mut rows = vec![(NoFault, Goals::All), (HolderPauses, Goals::Safety), (HolderCrashes, Goals::Waits)];
+    let mut rows =
+        vec![(NoFault, Goals::All), (HolderPauses, Goals::Safety), (HolderCrashes, Goals::Waits)];
     if !scope.only_pauses {
         rows.extend([ServerRestarts, HolderPartitioned].map(|row| (row, Goals::Safety)));
     }

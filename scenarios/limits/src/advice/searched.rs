@@ -8,7 +8,9 @@ use crate::wording::{duration, millis};
 use locklab_contract::contract::{Guarantee, Protocol};
 use locklab_contract::model::ModelSize;
 use locklab_scenarios::program;
-use locklab_scenarios::questions::{Evidence, Goals, Harm, Question, SafetyEvidence, Stall, Subject};
+use locklab_scenarios::questions::{
+    Evidence, Goals, Harm, Question, SafetyEvidence, Stall, Subject,
+};
 use locklab_scenarios::registry::RegisteredLock;
 use locklab_scenarios::scenario::LEASE;
 
@@ -100,7 +102,9 @@ impl Searched<'_> {
         limits.outlives_region = failover.outlives.filter(|_| scope.loss == Some(Loss::Region));
         limits.rollout = self.rollout(scope).unwrap_or(FaultOutcome::NotApplicable);
         let with = |fenced: bool| {
-            let outcome = |row| self.row(row).map_or(FaultOutcome::NotApplicable, |it| self.outcome(it, fenced));
+            let outcome = |row| {
+                self.row(row).map_or(FaultOutcome::NotApplicable, |it| self.outcome(it, fenced))
+            };
             LockLimits {
                 fenced,
                 pause: self.pause(fenced),
@@ -111,7 +115,8 @@ impl Searched<'_> {
             }
         };
         let fenced = scope.fencing.contains(&limits.token);
-        let with_fencing = (!fenced && limits.token != TokenKind::None).then(|| with(true).safety());
+        let with_fencing =
+            (!fenced && limits.token != TokenKind::None).then(|| with(true).safety());
         *limits = LockLimits { with_fencing, ..with(fenced) };
     }
 
@@ -123,8 +128,12 @@ impl Searched<'_> {
         let entry = program::locks().entry(&name).ok()?.deployed(self.entry.deployment());
         let read = |found: Searched<'_>| match found.counterexample(&found.rows[0].unfenced) {
             Some(run) => {
-                let description = "two clients hold the lock when a new version is rolled out".to_owned();
-                FaultOutcome::Unsafe { run: Counterexample { description, ..run }, only_if_long: false }
+                let description =
+                    "two clients hold the lock when a new version is rolled out".to_owned();
+                FaultOutcome::Unsafe {
+                    run: Counterexample { description, ..run },
+                    only_if_long: false,
+                }
             }
             None => FaultOutcome::Safe,
         };
@@ -133,18 +142,24 @@ impl Searched<'_> {
 
     fn pause(&self, fenced: bool) -> Safety {
         let untested = |reason: &str| Safety::NotTested { reason: reason.to_owned() };
-        let Some(evidence) = self.row(Question::HolderPauses) else { return untested("no pause was tried") };
+        let Some(evidence) = self.row(Question::HolderPauses) else {
+            return untested("no pause was tried");
+        };
         match safety(evidence, fenced).and_then(|it| self.counterexample(it)) {
             Some(run @ Counterexample { tolerated_ms: Some(pause_ms @ 1..), .. }) => {
                 Safety::SafeUpTo { pause_ms, beyond: Some(run) }
             }
             Some(run) => Safety::Unsafe { run },
             None if let Some(reason) = why_open(evidence) => untested(reason),
-            None if let Some(promise) = self.subject.promise_for(evidence.row, guarantee(fenced), fenced) => {
+            None if let Some(promise) =
+                self.subject.promise_for(evidence.row, guarantee(fenced), fenced) =>
+            {
                 let assumptions = promise.assumes.iter().map(ToString::to_string).collect();
                 Safety::Safe { assumptions, model_check: self.model_check(fenced) }
             }
-            None if self.subject.timeout_ms(LEASE).is_some() => untested("no run made its lease expire"),
+            None if self.subject.timeout_ms(LEASE).is_some() => {
+                untested("no run made its lease expire")
+            }
             None => Safety::SafeUpTo { pause_ms: evidence.reach.unwrap_or(0), beyond: None },
         }
     }
@@ -161,7 +176,9 @@ impl Searched<'_> {
             None if let Some(reason) = why_open(evidence) => reason.to_owned(),
             // A database with a replica promises nothing where a fault might promote the replica. That
             // is a failover, which has its own outcome. Otherwise the primary acts as a single server.
-            None if self.is_database() && servers == 2 && !is_failover => return FaultOutcome::Safe,
+            None if self.is_database() && servers == 2 && !is_failover => {
+                return FaultOutcome::Safe;
+            }
             // "Any timing" is more than a search can show, so it also takes the lock's promise.
             None if fenced && !self.is_promised(row, true) => {
                 format!("its tokens are not promised to increase when {}", row.clause())

@@ -65,7 +65,8 @@ impl LimitTable {
         if named.is_empty() {
             return Self::of_all(&deployment);
         }
-        let products = named.par_iter().map(|it| measure(&it.deployed(&deployment), &Scope::default()));
+        let products =
+            named.par_iter().map(|it| measure(&it.deployed(&deployment), &Scope::default()));
         Self { products: products.collect(), algorithms: Vec::new() }
     }
 
@@ -77,7 +78,12 @@ impl LimitTable {
         let mut locks = Vec::from_iter(compared_locks().filter(is_stock));
         locks.sort_by_key(|lock| (lock.description().runs_on.first(), lock.name()));
         let (products, algorithms) = rayon::join(
-            || locks.par_iter().map(|lock| measure(&lock.deployed(deployment), &Scope::default())).collect(),
+            || {
+                locks
+                    .par_iter()
+                    .map(|lock| measure(&lock.deployed(deployment), &Scope::default()))
+                    .collect()
+            },
             || {
                 FAMILIES
                     .par_iter()

@@ -34,7 +34,11 @@ impl TradeOff {
     /// # Errors
     ///
     /// Returns the reason if the lock does not work with it.
-    pub fn measure(lock: &RegisteredLock, lease: Duration, seeds: Range<u64>) -> Result<Self, String> {
+    pub fn measure(
+        lock: &RegisteredLock,
+        lease: Duration,
+        seeds: Range<u64>,
+    ) -> Result<Self, String> {
         let lock = &lock.deployed(&lock.deployment().with_lease(lease));
         let simulated = simulate(lock, &Scope { only_pauses: true, seeds, ..Scope::default() });
         if let (Safety::NotTested { reason }, None) = (&simulated.pause, simulated.takeover_ms) {
@@ -104,7 +108,9 @@ impl LockLimits {
     pub(super) fn takeover(&self) -> LeaseTime {
         match self.takeover_ms {
             Some(wait) => LeaseTime::Millis(wait),
-            None if matches!(self.fault_free, FaultOutcome::NotTested { .. }) => LeaseTime::NotTested,
+            None if matches!(self.fault_free, FaultOutcome::NotTested { .. }) => {
+                LeaseTime::NotTested
+            }
             None => LeaseTime::ForEver,
         }
     }

@@ -4,8 +4,8 @@ use crate::advice::effect;
 use crate::validation::Pair;
 use crate::wording::millis;
 use locklab_scenarios::questions::{Case, Evidence, Goals, Question, Setup, Stall, Subject, Task};
-use locklab_scenarios::scenario::{Overrides, Scenario};
 use locklab_scenarios::registry::RegisteredLock;
+use locklab_scenarios::scenario::{Overrides, Scenario};
 use locklab_sim::runs_are_stopped;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -147,8 +147,10 @@ impl Measurement {
     ) -> Result<Self, NotTested> {
         let lasts = entry.build(&Scenario::default()).semantics().keeps_until_released;
         let pause = lasts.then_some(LONGEST_WITHOUT_LEASE);
-        let entry = &entry.deployed(&Overrides { lease: Some(pair.lease), pause, ..Overrides::default() }.into());
-        let setup = Setup::of(entry, Scenario::default()).with_job(crate::advice::default_job(entry));
+        let entry = &entry
+            .deployed(&Overrides { lease: Some(pair.lease), pause, ..Overrides::default() }.into());
+        let setup =
+            Setup::of(entry, Scenario::default()).with_job(crate::advice::default_job(entry));
         let subject = Subject::new(entry, &setup);
         // On a cluster, the seed decides through which member the holder works.
         let search = |row, goals| {
@@ -159,7 +161,9 @@ impl Measurement {
         };
         let crashes = search(Question::HolderCrashes, Goals::Waits);
         let (mut faults, mut runs) = (BTreeMap::new(), crashes.runs);
-        for (name, row) in FAULTS.into_iter().filter(|(_, it)| *it != Question::ServerLost || servers > 1) {
+        for (name, row) in
+            FAULTS.into_iter().filter(|(_, it)| *it != Question::ServerLost || servers > 1)
+        {
             progress(name);
             let evidence = search(row, Goals::Safety);
             runs += evidence.runs;
@@ -169,7 +173,11 @@ impl Measurement {
             }
         }
         if runs_are_stopped() || crashes.stall.is_none() {
-            let why = if runs_are_stopped() { "the search was interrupted" } else { "the lock is never granted" };
+            let why = if runs_are_stopped() {
+                "the search was interrupted"
+            } else {
+                "the lock is never granted"
+            };
             return Err(NotTested(why.to_owned()));
         }
         Ok(Self {
@@ -181,7 +189,9 @@ impl Measurement {
             lease_ms: millis(pair.lease),
             job_ms: subject.max_job_ms(),
             runs,
-            takeover_ms: crashes.stall.and_then(|it| if let Stall::Millis(wait) = it.result { Some(wait) } else { None }),
+            takeover_ms: crashes
+                .stall
+                .and_then(|it| if let Stall::Millis(wait) = it.result { Some(wait) } else { None }),
             faults,
         })
     }
@@ -190,8 +200,11 @@ impl Measurement {
 impl MeasuredFault {
     /// Returns `None` if there is no violation, and over a quarter of the runs have no verdict.
     fn of(evidence: &Evidence) -> Option<Self> {
-        let Some((harm, limit)) = evidence.unfenced.harm.as_ref().zip(evidence.unfenced.limit.as_ref()) else {
-            let is_tested = evidence.affected_runs > 0 && evidence.inconclusive_runs * 4 <= evidence.runs;
+        let Some((harm, limit)) =
+            evidence.unfenced.harm.as_ref().zip(evidence.unfenced.limit.as_ref())
+        else {
+            let is_tested =
+                evidence.affected_runs > 0 && evidence.inconclusive_runs * 4 <= evidence.runs;
             return is_tested.then_some(Self { tolerated_ms: evidence.reach?, witness: None });
         };
         let witness = Violation {

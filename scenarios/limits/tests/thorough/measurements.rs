@@ -24,7 +24,9 @@ fn profiles_find_the_measured_violations_and_limits() {
         let entry = locks.entry(product).unwrap().deployed(&numbers.into());
         let setup = Setup::of(&entry, Scenario::default()).with_own_timeouts();
         let subject = Subject::new(&entry, &setup);
-        let search = |row, goals| subject.search(row, Task { seed: 1, effort: Task::EFFORT, goals }, &|| true);
+        let search = |row, goals| {
+            subject.search(row, Task { seed: 1, effort: Task::EFFORT, goals }, &|| true)
+        };
         let faults = |name| all.iter().filter_map(move |it| it.faults.get(name));
         for (name, row) in [
             ("pause", Question::HolderPauses),
@@ -33,7 +35,9 @@ fn profiles_find_the_measured_violations_and_limits() {
             ("failover", Question::ServerLost),
         ] {
             let is_measured = faults(name).any(|fault| fault.witness.is_some());
-            let limit = (is_measured || name == "pause").then(|| search(row, Goals::Safety).unfenced.limit).flatten();
+            let limit = (is_measured || name == "pause")
+                .then(|| search(row, Goals::Safety).unfenced.limit)
+                .flatten();
             violations += usize::from(is_measured);
             misses.extend((is_measured && limit.is_none()).then(|| format!("{product}: {name}")));
             let least = faults(name).map(|it| it.tolerated_ms).min();

@@ -39,7 +39,8 @@ impl World {
             let Some(Stall { due, .. }) = end.stall.filter(|_| end.has_unsent()) else { continue };
             let (from, to) = self.connections.slots(id);
             let nodes = [self.nodes[from].id, self.nodes[to].id];
-            let is_open = self.nodes[to].has_power && self.links.blocking(from, to).next().is_none();
+            let is_open =
+                self.nodes[to].has_power && self.links.blocking(from, to).next().is_none();
             if is_open && !nodes.contains(&NodeId::Storage) {
                 nodes.into_iter().for_each(|node| self.observer.held_back(node, due));
             }

@@ -10,7 +10,9 @@ use locklab_comparison::costs::Costs;
 use locklab_comparison::suite::Comparison;
 use locklab_contract::contract::Guarantee;
 use locklab_formats::outcomes::{Searches, Violation, Witness};
-use locklab_formats::report::{Report, ReportContext, ReportFailure, ReportScenario, ReportShard, Seeds};
+use locklab_formats::report::{
+    Report, ReportContext, ReportFailure, ReportScenario, ReportShard, Seeds,
+};
 use locklab_limits::advice::Column;
 use locklab_limits::deployment::describe;
 use locklab_scenarios::judge::Totals;

@@ -2,8 +2,7 @@
 
 use crate::validation::{Case, Observed, Record};
 use locklab_cli::output;
-use locklab_limits::limits::NotTested;
-use locklab_limits::limits::measured::Measurement;
+use locklab_limits::limits::measured::{Measurement, NotTested};
 use locklab_limits::validation::Pair;
 use locklab_real as real;
 use locklab_real::{Site, VirtualLibrary};
