@@ -76,7 +76,7 @@ fn a_database_restart_rules_out_session_locks_at_any_job_length() {
     let text = assert_prints(
         "choose --have postgres --hold 20m --details",
         0,
-        &["when a server restarts"],
+        &["when the servers lose power for 1 ms"],
     );
     assert_replay_loses_an_update(&text);
 }
@@ -96,7 +96,8 @@ fn a_row_lock_is_recommended_only_for_data_in_its_database() {
 fn a_lease_without_a_fence_is_never_recommended_against_damage() {
     let options = "--impact damage --workload short --pause 1s";
     assert_eq!(recommended(options, "etcd,zookeeper,consul,redis-py-on-aof"), [""; 0]);
-    let phrases = ["No violation found for pauses of up to", "nothing rejects a former holder"];
+    let phrases =
+        ["Unsafe: an update is lost when the holder is cut off from the servers and the storage"];
     assert_prints(&format!("choose --have curator {options}"), 0, &phrases);
 }
 

@@ -7,7 +7,7 @@ use super::space::without;
 use super::step::Action::*;
 use super::step::Group::*;
 use super::step::{Action, Group, Moment, Shape, Step};
-use super::subject::Subject;
+use super::subject::{BRIEF_JOB_MS, Subject};
 use super::timeline::Timeline;
 use locklab_contract::contract::Trigger;
 use std::sync::Arc;
@@ -31,6 +31,8 @@ pub(super) struct Aim {
     pub(super) onset_ms: u64,
     /// Whether the job goes on for as long as it may, and does not end where the fault begins.
     pub(super) is_open_ended: bool,
+    /// Whether the clients arrive only when the fault is about to end.
+    pub(super) job_comes_last: bool,
 }
 
 impl Aim {
@@ -54,6 +56,11 @@ impl Aim {
         let wait = self.onset_ms.saturating_sub(self.calm.granted) + lasts + horizon;
         if self.is_open_ended {
             case.load.job_ms = subject.max_job_ms.min(wait);
+        }
+        if self.job_comes_last {
+            let shift = lasts.saturating_sub(case.load.job_ms + subject.exchange_ms * 10);
+            case.load.idle_ms += shift;
+            case.load.rival_idle_ms += shift;
         }
         let job_ms = (case.load.job_ms as f64 / rate) as u64;
         // A fault that begins before the grant delays the whole job.
@@ -84,7 +91,7 @@ impl Search<'_> {
         };
         let steps = [step].into_iter().chain(calm.case.steps.clone()).collect();
         let case = Case { question: self.space.question, steps, ..calm.case.clone() };
-        Aim { case, calm: Arc::clone(calm), onset_ms, is_open_ended: true }
+        Aim { case, calm: Arc::clone(calm), onset_ms, is_open_ended: true, job_comes_last: false }
     }
 
     /// Returns an aim at the last check of a job that ends at this time.
@@ -175,7 +182,7 @@ impl Search<'_> {
                 shapes
             }
             Question::HolderPartitioned => vec![Shape::new(Mute, &[key], &[Holder])],
-            Question::ServerRestarts => vec![of(Reboot, Some(key)), of(Reboot, home)],
+            Question::ServerRestarts => vec![of(Reboot, Some(key)), of(Reboot, other)],
             Question::ClockJumps => vec![of(Ahead, Some(key))],
             _ => Vec::new(),
         }
@@ -187,7 +194,13 @@ impl Search<'_> {
         for calm in self.calms(false) {
             if self.space.question == Question::NoFault {
                 let case = calm.case.clone();
-                return vec![Aim { case, onset_ms: calm.granted, calm, is_open_ended: false }];
+                return vec![Aim {
+                    case,
+                    onset_ms: calm.granted,
+                    calm,
+                    is_open_ended: false,
+                    job_comes_last: false,
+                }];
             }
             for (first, shape) in self.shapes(&calm).iter().enumerate() {
                 let aims = self.placements(&calm, shape).into_iter().enumerate();
@@ -228,7 +241,7 @@ impl Search<'_> {
         if shape.nodes == [Holder] && shape.peers == [Servers, Rivals]
             || shape.nodes == [Servers] && shape.action == Reboot
         {
-            let mut busy = self.aim_at_check(calm, shape, calm.granted + subject.exchange_ms);
+            let mut busy = self.aim_at_check(calm, shape, calm.granted + BRIEF_JOB_MS);
             let job_ms = subject.max_job_ms.min(subject.lease_ms / 2);
             let load = &mut busy.case.load;
             (load.rivals, load.rival_job_ms, load.jitter_ms) = (QUEUE, job_ms, 0);
@@ -236,25 +249,23 @@ impl Search<'_> {
         }
         // A replica that has taken over, and its old primary, can both grant the lock.
         if shape.nodes.len() > 1 && subject.lock.servers() == 2 {
-            aims.push(self.long_before(after_grant));
+            let mut late = self.aim(calm, shape, calm.requested);
+            late.case.load.job_ms = subject.max_job_ms.min(BRIEF_JOB_MS);
+            aims.push(Aim { is_open_ended: false, job_comes_last: true, ..late });
         }
         aims.extend(self.unreplicated(calm, shape));
+        // A short job ends before a server that is down for long is back.
+        for mut brief in aims.clone().into_iter().filter(|_| shape.action == Wipe) {
+            brief.case.steps[0].size = subject.exchange_ms / 6;
+            aims.push(brief);
+        }
         aims
-    }
-
-    /// Moves the holder and its rivals to the end of the longest fault.
-    fn long_before(&self, mut aim: Aim) -> Aim {
-        let shift = self.space.subject.horizon_ms * 3 / 4;
-        aim.case.steps[0].moment = Moment::at(aim.calm.requested);
-        aim.case.load.idle_ms += shift;
-        aim.case.load.rival_idle_ms += shift;
-        Aim { onset_ms: aim.onset_ms + shift, ..aim }
     }
 
     /// Returns the aims with one more fault, and those with two more.
     pub(super) fn accompanied(&self, aims: &[Aim]) -> [Vec<Aim>; 2] {
         let subject = self.space.subject;
-        let [mut one, two] = self.lineage();
+        let [mut one, mut two] = self.lineage();
         match self.space.question {
             // A holder that keeps renewing outlives a wrong clock or a late write.
             Question::WriteDelayed | Question::ClockJumps | Question::ClocksDrift => {
@@ -277,11 +288,15 @@ impl Search<'_> {
             Question::ServerRestarts | Question::ServerLost | Question::RegionLost
                 if subject.max_job_ms < subject.horizon_ms =>
             {
-                for aim in aims.iter().filter(|it| it.onset_ms <= it.calm.granted + 1) {
-                    let harmless = aim.calm.least_lease_left().unwrap_or(subject.horizon_ms) / 2;
+                let stalled = |aim: &Aim| {
+                    let harmless = aim.calm.lease_left_ms.unwrap_or(subject.horizon_ms) / 2;
                     let pause = Shape::new(Pause, &[Holder], &[]);
-                    one.push(aim.with(pause, at_check(&aim.case), harmless.clamp(1, MAX_STALL_MS)));
-                }
+                    aim.with(pause, at_check(&aim.case), harmless.clamp(1, MAX_STALL_MS))
+                };
+                two.extend(one.iter().map(stalled));
+                one.extend(
+                    aims.iter().filter(|it| it.onset_ms <= it.calm.granted + 1).map(stalled),
+                );
             }
             _ => {}
         }

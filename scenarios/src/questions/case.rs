@@ -144,10 +144,6 @@ impl Case {
         if self.has_own_timeouts {
             scenario.lock.prefer_product_timeouts();
         }
-        let drift = self.usual_drift(setup);
-        let steps = self.steps.iter().chain(&drift);
-        scenario.faults.splice(..0, steps.flat_map(|step| step.faults(self.load.others())));
-
         // The heal would correct the clocks, so their faults are watched before it.
         let is_on_clocks = self.steps.iter().any(|step| step.shape.action.is_on_clock());
         let settle = if is_on_clocks && self.until_ms.is_none() {
@@ -157,6 +153,10 @@ impl Case {
         };
         let usual_end = || self.faulty_ms(handover_ms(&setup.base)) + self.watch_ms - settle;
         let heal_at = millis(self.until_ms.unwrap_or_else(usual_end));
+        let drift = self.usual_drift(setup);
+        let steps = self.steps.iter().chain(&drift);
+        let faults = steps.flat_map(|step| step.faults_until(self.load.others(), self.until_ms));
+        scenario.faults.splice(..0, faults);
         if heal_at / MAX_POLLS > scenario.workload.retry.longest {
             scenario.workload.retry = (heal_at / MAX_POLLS).into();
         }

@@ -8,10 +8,12 @@ use super::aims::Aim;
 use super::case::Case;
 use super::evidence::{Companion, Harm, Limit, Worst};
 use super::search::{Goals, Search};
-use super::step::Action;
+use super::setup::millis;
+use super::step::{Action, Group, Step};
 use super::subject::Subject;
-use super::trial::{Trial, Until};
+use super::trial::{Trial, Until, at_ms};
 use locklab_contract::contract::{Guarantee, Promise, Trigger};
+use locklab_sim::tcp;
 
 /// A harm that needs a window shorter than this is a race.
 const RACE_MS: u64 = 100;
@@ -83,7 +85,7 @@ impl<'a> Search<'a> {
     }
 
     fn try_aims(&mut self, aims: &[Aim], is_fenced: bool) {
-        let (subject, seed) = (self.space.subject, self.task.seed);
+        let subject = self.space.subject;
         let reach = subject.reach(self.space.question);
         for aim in self.begin(aims) {
             let known =
@@ -100,7 +102,7 @@ impl<'a> Search<'a> {
             }
             let aim = &Aim { case: Case { is_fenced, ..aim.case.clone() }, ..aim.clone() };
             for size in sizes {
-                let (trial, has_reacted) = self.attempt(aim, size, seed, false);
+                let (trial, has_reacted) = self.attempt(aim, size, aim.calm.seed, false);
                 if trial.harm().is_some() {
                     self.record(aim, size, trial);
                     break;
@@ -152,6 +154,14 @@ impl<'a> Search<'a> {
             let shorter = self.run(trial.case.with_load(|it| it.job_ms = job_ms), seed, until);
             trial = if shorter.harm() >= trial.harm() { shorter } else { trial };
         }
+        for end_ms in held_writes(&trial, aim) {
+            let rate = trial.case.holder_rate(subject.setup);
+            let job_ms = aim.calm.job_until(job.read.unwrap_or(aim.calm.granted), end_ms, rate);
+            if trial.harm() != Some(Harm::LostUpdate) && job_ms <= subject.max_job_ms {
+                let held = self.run(trial.case.with_load(|it| it.job_ms = job_ms), seed, until);
+                trial = if held.harm() > trial.harm() { held } else { trial };
+            }
+        }
         // A rival whose token is too old loses no update, but one of the next may get the holder's.
         let is_overlapped = trial.job().succeeded.is_some_and(|it| Some(it) < trial.job().ended);
         for rivals in (2..=MAX_RIVALS).filter(|_| aim.case.is_fenced && is_overlapped) {
@@ -184,7 +194,7 @@ impl<'a> Search<'a> {
                 Some(search.attempt(aim, size, seed, true).0).filter(|it| it.harm().is_some())
             }),
         };
-        let companion = |step: &super::step::Step| match step.shape.action {
+        let companion = |step: &Step| match step.shape.action {
             Action::Pause => Some(Companion::Pause),
             action => action.is_partition().then_some(Companion::Partition),
         };
@@ -232,7 +242,7 @@ impl<'a> Search<'a> {
         let rate = 2.0 - aim.calm.case.holder_rate(subject.setup);
         let left = aim
             .calm
-            .least_lease_left()
+            .lease_left_ms
             .map(|left| ((left + setting("lock_delay")) as f64 / rate) as u64);
         self.less_margin(held.min(left.unwrap_or(held))).saturating_sub(setting("reconnect_delay"))
     }
@@ -279,5 +289,21 @@ impl<'a> Search<'a> {
 fn last_write(trial: &Trial) -> Option<u64> {
     let checked = trial.job().checked?;
     let writes = trial.events().iter().filter(|it| it.trigger == Trigger::Written);
-    writes.map(|it| super::trial::at_ms(it.at)).find(|at| *at >= checked)
+    writes.map(|it| at_ms(it.at)).find(|at| *at >= checked)
+}
+
+/// Returns the ends of the job at which its write is retransmitted just before a partition from the
+/// storage ends. The next retransmission then comes latest.
+fn held_writes(trial: &Trial, aim: &Aim) -> Vec<u64> {
+    let is_held = |it: &&Step| it.shape.action.is_partition() && it.shape.involves(Group::Storage);
+    let Some(cut) = trial.case.steps.first().filter(is_held).filter(|_| aim.is_open_ended) else {
+        return Vec::new();
+    };
+    let retransmissions = (0..).scan(0, |time, nth| {
+        *time += millis(tcp::backoff(true, nth));
+        Some(*time)
+    });
+    let last = retransmissions.take_while(|time| *time + 3 < cut.size).last();
+    let is_in_job = aim.onset_ms > aim.calm.granted;
+    Vec::from_iter(last.filter(|_| is_in_job).map(|time| aim.onset_ms + cut.size - time - 3))
 }

@@ -21,6 +21,9 @@ const RELAYS: usize = 2;
 /// Half of the time by which a partition outlasts the grant. Each attempt that it fails may use up a token.
 const MAX_DELAY_MS: u64 = 250;
 
+/// The number of seeds with which an election is repeated.
+const ELECTIONS: u64 = 16;
+
 impl Search<'_> {
     /// Returns the aims at which a server fails with its last messages to the others in flight.
     pub(super) fn unreplicated(&self, calm: &Arc<Timeline>, shape: &Shape) -> Vec<Aim> {
@@ -77,7 +80,36 @@ impl Search<'_> {
                 }
             }
         }
+        if action == Wipe && self.space.subject.has_leader {
+            aims[0].extend(self.contested_elections());
+        }
         aims
+    }
+
+    /// Returns the aims in which one lasting partition hides the grant from a minority. If a server
+    /// between the two sides loses its disk, it joins the side that reaches it first, which is luck.
+    fn contested_elections(&self) -> Vec<Aim> {
+        let subject = self.space.subject;
+        let contest = |nth: u64| {
+            let seed = self.task.seed + nth;
+            let calm = subject.calm(seed, subject.has_both_links, true)?;
+            let (key, others) = self.roles(&calm)?;
+            let (victim, minority) = (others[0], &others[others.len() - others.len() / 2..]);
+            let keepers = [&[key], &others[1..others.len() - minority.len()]].concat();
+            let shape = Shape::new(Cut, &keepers, minority);
+            let moment = Moment::at(calm.requested.saturating_sub(subject.exchange_ms * 4));
+            let cut = Step { shape, moment, size: subject.horizon_ms * 2 };
+            let job_ms = subject.max_job_ms.min(subject.lease_ms / 2);
+            // The tokens of a second job are beyond those with which the minority continues.
+            let case = Case {
+                steps: vec![cut],
+                ..calm.case.with_load(|it| (it.jobs, it.job_ms) = (2, job_ms))
+            };
+            let timeline = Arc::new(subject.observe(case, seed).filter(|_| !minority.is_empty())?);
+            let aim = self.aim(&timeline, &Shape::new(Wipe, &[victim], &[]), timeline.granted + 1);
+            Some(Aim { is_open_ended: false, ..aim })
+        };
+        (0..ELECTIONS).filter(|_| !subject.lock.host().is_slow()).filter_map(contest).collect()
     }
 
     /// Returns the partitions that keep the grant from a minority, or from all servers but one.

@@ -53,7 +53,13 @@ impl Search<'_> {
                 }
                 _ => own,
             };
-            let aim = Aim { case, calm: calm.clone(), onset_ms: 0, is_open_ended: false };
+            let aim = Aim {
+                case,
+                calm: calm.clone(),
+                onset_ms: 0,
+                is_open_ended: false,
+                job_comes_last: false,
+            };
             let aim = Aim { onset_ms: aim.case.until_ms.map_or(0, |_| calm.work_ends()), ..aim };
             let until = if aim.case.until_ms.is_some() { Until::WritesLand } else { Until::End };
             let trial = self.run(aim.sized(size, self.space.subject), seed, until);

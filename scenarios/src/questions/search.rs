@@ -105,6 +105,8 @@ impl Subject<'_> {
             Question::ClocksDrift => MAX_DRIFT.max(self.setup.drift_ppm().unwrap_or(0)),
             // After a long outage, a client can sleep through the restart.
             Question::ServerRestarts => self.horizon_ms * 3,
+            // A replica may take over only long after a lease has expired.
+            Question::ServersPartitioned if self.lock.servers() == 2 => self.patience_ms,
             _ => self.horizon_ms,
         }
     }
@@ -210,6 +212,7 @@ impl<'a> Search<'a> {
         let parts = match self.space.question {
             Question::HolderPauses if is_coarse => 100,
             _ if is_coarse => 12,
+            Question::HolderPauses => 1_000,
             _ => 200,
         };
         let mut held = 0;

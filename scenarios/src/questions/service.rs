@@ -3,9 +3,10 @@
 use super::Question;
 use super::aims::Aim;
 use super::case::Case;
-use super::evidence::{Stall, Survival, Worst};
+use super::evidence::{RunId, Stall, Survival, Worst};
 use super::search::{Goals, Search};
-use super::step::{Group, Step};
+use super::step::{Action, Group, Step};
+use super::timeline::Timeline;
 use super::trial::{Trial, Until};
 
 /// The downtime of a server that restarts, if that is not the size of the fault.
@@ -87,7 +88,7 @@ impl Search<'_> {
     }
 
     /// Returns the longest job that finishes without a fault, if there is a limit.
-    fn longest_job(&self, calm: &super::timeline::Timeline) -> Option<u64> {
+    fn longest_job(&self, calm: &Timeline) -> Option<u64> {
         let (job, subject) = (calm.job, self.space.subject);
         let end =
             [job.lost, job.succeeded].into_iter().flatten().min().filter(|_| job.is_lost())?;
@@ -103,7 +104,7 @@ impl Search<'_> {
         let case = subject.case(Question::NoFault, subject.reach(Question::NoFault), 0);
         let survival = match subject.observe(case.clone(), seed) {
             Some(calm) => {
-                let run = super::evidence::RunId { scenario: calm.case.name(), seed };
+                let run = RunId { scenario: calm.case.name(), seed };
                 // A client that releases late can make a rival's grant look like an overlap.
                 let overlap = self.evidence.unfenced.limit.as_ref().map(|it| it.tolerated);
                 Survival {
@@ -149,6 +150,9 @@ impl Search<'_> {
                 }
             }
         }
+        for aim in aims.iter().filter(|it| it.onset_ms == it.calm.granted + 1) {
+            self.wait_behind_busy_holder(aim);
+        }
         typical.sort_unstable();
         self.evidence.typical_stall = typical.get(typical.len() / 2).copied();
         self.try_random_waits();
@@ -159,7 +163,10 @@ impl Search<'_> {
         for calm in self.calms(true) {
             if self.space.question == Question::NoFault {
                 let (case, onset_ms) = (calm.case.clone(), calm.granted + 1);
-                ranked.push((0, Aim { case, calm, onset_ms, is_open_ended: false }));
+                ranked.push((
+                    0,
+                    Aim { case, calm, onset_ms, is_open_ended: false, job_comes_last: false },
+                ));
                 continue;
             }
             for shape in self.shapes(&calm) {
@@ -223,6 +230,34 @@ impl Search<'_> {
             self.evidence.starves = !crowded.outage(subject.start_ms).1;
         }
         Some(stall)
+    }
+
+    /// A client that gets no replies may go on asking, and take the lock again whenever it expires.
+    /// A wait that outlasts all timeouts is then limited only by luck.
+    fn wait_behind_busy_holder(&mut self, aim: &Aim) {
+        let subject = self.space.subject;
+        let is_deaf =
+            |it: &Step| it.shape.action == Action::Mute && it.shape.peers == [Group::Holder];
+        if !aim.case.steps.first().is_some_and(is_deaf) || subject.lock.host().is_slow() {
+            return;
+        }
+        let lasts = subject.horizon_ms * 6;
+        let mut case = aim.sized(lasts, subject).with_load(|it| it.continues = true);
+        case.until_ms = Some(aim.onset_ms + lasts - 1);
+        for (seed, delay) in
+            (self.task.seed..).zip([0, 1, 2].map(|it| it * subject.exchange_ms / 2))
+        {
+            case.steps[0].moment.after_ms = aim.onset_ms + delay;
+            if self.can_afford() {
+                let trial = self.run(case.clone(), seed, Until::Healed);
+                let wait = trial.outage(subject.start_ms).0;
+                let is_unbounded = wait > subject.horizon_ms * 2;
+                self.keep_stall(
+                    if is_unbounded { Stall::UntilHealed } else { Stall::Millis(wait) },
+                    &trial,
+                );
+            }
+        }
     }
 
     /// Records a wait, and returns true if it is the longest so far.

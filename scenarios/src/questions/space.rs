@@ -61,7 +61,7 @@ impl<'a> Space<'a> {
             Question::HolderCrashes => vec![vec![holder(Vanish, &[]), holder(Exit, &[])]],
             Question::WriteDelayed => vec![
                 vec![holder(Delay, &[Storage]), holder(Lag, &[Storage])],
-                self.holder_partitions(),
+                self.partitions_from_servers(),
             ],
             Question::ServerRestarts => {
                 vec![crashes(&[Reboot, Reboot, Restart], &self.server_sets())]
@@ -114,6 +114,11 @@ impl<'a> Space<'a> {
         let ends = ends.chain([vec![Servers, Rivals]]);
         let ends = ends.flat_map(|it| [[&it[..], &[Storage]].concat(), it.clone(), it]);
         ends.flat_map(|peers| cuts(&[Holder], &peers)).collect()
+    }
+
+    /// The partitions that may accompany another fault. One from the storage does harm by itself.
+    fn partitions_from_servers(&self) -> Vec<Shape> {
+        self.holder_partitions().into_iter().filter(|it| !it.involves(Storage)).collect()
     }
 
     /// One server loses its links to other servers, to clients or to both.
@@ -169,7 +174,7 @@ impl<'a> Space<'a> {
         let clocks = Vec::from_iter(
             groups.flat_map(|it| actions.map(|action| Shape::new(action, &[it], &[]))),
         );
-        vec![clocks.clone(), clocks.clone(), clocks, self.holder_partitions()]
+        vec![clocks.clone(), clocks.clone(), clocks, self.partitions_from_servers()]
     }
 }
 

@@ -156,10 +156,17 @@ impl Step {
 
     /// Returns its faults, of which the last is the action itself.
     pub(super) fn faults(&self, rivals: u64) -> Vec<Fault> {
+        self.faults_until(rivals, None)
+    }
+
+    /// Like [`faults`](Self::faults), in a run that may be healed before it would end.
+    pub(super) fn faults_until(&self, rivals: u64, heal_ms: Option<u64>) -> Vec<Fault> {
         let nodes = || targets(&self.shape.nodes, rivals);
         let peers = || targets(&self.shape.peers, rivals);
         let time = Duration::from_millis(self.size);
-        let limited = FaultDuration::For(time);
+        let is_cut_short = heal_ms.is_some_and(|heal| self.moment.after_ms + self.size >= heal);
+        let limited =
+            if is_cut_short { FaultDuration::UntilHeal } else { FaultDuration::For(time) };
         let crash = |lasting, disk| Crash { target: nodes(), lasting, disk, flush: false }.into();
         let cut = |one_way, lasting| {
             FaultSpec::from(Cut { from: nodes(), to: peers(), one_way, reset: None, lasting })

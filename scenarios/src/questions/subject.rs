@@ -33,7 +33,7 @@ const MAX_WAIT_MS: u64 = 120_000;
 const LONG_JOB_MS: u64 = 3_600_000;
 
 /// The longest job under a lock that has two holders even without a fault if jobs are long.
-const BRIEF_JOB_MS: u64 = 1_000;
+pub(super) const BRIEF_JOB_MS: u64 = 1_000;
 
 /// The number of rivals if waiters time the lease themselves. One of them polls at the right moment.
 const CROWD: u64 = 8;

@@ -40,6 +40,7 @@ pub(super) struct Message {
 pub(super) struct Timeline {
     /// The run. Its rivals arrive just after the grant.
     pub(super) case: Case,
+    pub(super) seed: u64,
     pub(super) job: Job,
     pub(super) requested: u64,
     pub(super) granted: u64,
@@ -48,8 +49,8 @@ pub(super) struct Timeline {
     messages: Vec<Message>,
     /// The time from the storage's read to the start of the job.
     reply_ms: u64,
-    /// Each time at which the holder's lease began again, with its length.
-    refreshes: Vec<(u64, u64)>,
+    /// The least time that the servers' lease has left during the job, if they report one.
+    pub(super) lease_left_ms: Option<u64>,
     /// The silence that separates two exchanges, such as the acquire and a renewal.
     silence_ms: u64,
 }
@@ -74,13 +75,21 @@ impl Subject<'_> {
         };
         let job_ms = self.max_job_ms.min(if is_short { SHORT_JOB_MS / 2 } else { u64::MAX });
         let mut timeline = observe(job_ms);
-        // A session ages while its client is idle, so even a short job can meet a renewal.
-        if !is_short
-            && self.lock.semantics().lease_precedes_grant
-            && timeline.as_ref().is_some_and(|it| it.renewals().is_empty())
-            && let Some(aged) = observe(self.horizon_ms).and_then(|long| long.aged(job_ms))
-        {
-            timeline = self.observe(aged, seed).or(timeline);
+        let semantics = self.lock.semantics();
+        let is_partial = !is_short && semantics.renews && job_ms < self.horizon_ms;
+        if let Some(long) = is_partial.then(|| observe(self.horizon_ms)).flatten() {
+            // A session ages while its client is idle, so even a short job can meet a renewal.
+            let is_session = semantics.lease_precedes_grant;
+            if let Some(aged) = long.aged(job_ms).filter(|_| is_session) {
+                timeline = self.observe(aged, seed).or(timeline);
+            }
+            // Renewals that follow a timer of their own may have any phase.
+            let fresh = self.lease_ms.saturating_sub(job_ms + self.exchange_ms);
+            let least =
+                long.lease_left_ms.map(|left| if is_session { left } else { left.max(fresh) });
+            if let Some(timeline) = &mut timeline {
+                timeline.lease_left_ms = timeline.lease_left_ms.into_iter().chain(least).min();
+            }
         }
         known().entry(key).or_insert(timeline.map(Arc::new)).clone()
     }
@@ -117,21 +126,24 @@ impl Subject<'_> {
         let reply = replies.iter().find(|reply| Some(**reply) >= job.read).zip(job.read);
         let reply_ms = reply.map_or(self.exchange_ms / 6, |(reply, read)| reply - read);
         let silence_ms = (self.exchange_ms * 2).min(self.lease_ms / 8);
-        Some(Timeline {
+        let mut timeline = Timeline {
             case,
+            seed,
             job,
             requested,
             granted,
             leader,
             messages,
             reply_ms,
-            refreshes,
+            lease_left_ms: None,
             silence_ms,
-        })
+        };
+        timeline.lease_left_ms = timeline.least_lease_left(&refreshes);
+        Some(timeline)
     }
 
     /// Returns the time after which a rival is granted the lock during a job without faults, if it is.
-    pub(super) fn first_overlap_ms(&self) -> Option<u64> {
+    pub fn first_overlap_ms(&self) -> Option<u64> {
         let calm = self.calm(1, false, false).filter(|it| it.job.is_lost())?;
         let succeeded =
             calm.job.succeeded.filter(|it| calm.job.lost.is_none_or(|lost| *it < lost))?;
@@ -268,11 +280,11 @@ impl Timeline {
         relays.into_iter().rev().map(|it| it.delivered).collect()
     }
 
-    /// Returns the least time that the servers' lease has left during the job, if they report one.
-    pub(super) fn least_lease_left(&self) -> Option<u64> {
+    /// `refreshes` has each time at which the holder's lease began again, with its length.
+    fn least_lease_left(&self, refreshes: &[(u64, u64)]) -> Option<u64> {
         let end = self.work_ends();
-        let lease = self.refreshes.iter().map(|(_, lease)| *lease).min()?;
-        let times = Vec::from_iter(self.refreshes.iter().map(|(at, _)| *at).filter(|at| *at < end));
+        let lease = refreshes.iter().map(|(_, lease)| *lease).min()?;
+        let times = Vec::from_iter(refreshes.iter().map(|(at, _)| *at).filter(|at| *at < end));
         let first = times.partition_point(|at| *at <= self.granted).saturating_sub(1);
         let ends = times.iter().skip(first + 1).chain([&end]);
         let age = times.iter().skip(first).zip(ends).map(|(from, to)| to - from).max()?;

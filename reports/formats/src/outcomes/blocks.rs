@@ -92,8 +92,10 @@ impl OutcomeTable<'_> {
             let answers = others.iter().map(|row| &row.answers[lock]);
             let open =
                 answers.clone().filter(|it| matches!(it.safety(objective), Safety::NoneFound(_)));
-            let is_timed =
-                |it: &&Answer| it.question.has_size() && it.question != Question::ClocksDrift;
+            let is_timed = |it: &&Answer| {
+                it.question.has_size()
+                    && !matches!(it.question, Question::NoFault | Question::ClocksDrift)
+            };
             let reach = open.clone().filter(is_timed).filter_map(|it| it.reach).min();
             let rank = |it: &&Answer| match it.safety(objective) {
                 Safety::NotAffected(_) => 2,

@@ -14,7 +14,6 @@ use std::collections::{BTreeMap, BTreeSet};
 #[serde(deny_unknown_fields)]
 pub struct Searches {
     /// In the reports of earlier releases, the bound of each row's fault, as in "up to 15 s".
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(with = "BTreeMap<String, String>")]
     pub bounds: BTreeMap<Question, String>,
     /// The costs of each lock.

@@ -35,6 +35,7 @@ pub(super) fn companions(all: &[Companion]) -> Option<String> {
         [] => return None,
         [Companion::Pause] => "a pause".to_owned(),
         [Companion::Partition] => "a partition".to_owned(),
+        [.., Companion::Pause] => "a partition and a pause".to_owned(),
         several => format!("{} partitions", several.len()),
     })
 }

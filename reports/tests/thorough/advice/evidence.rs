@@ -146,11 +146,10 @@ fn a_rejection_suggests_a_command_that_finds_a_lock() {
 fn a_mechanism_applies_to_other_products_leases_and_jobs() {
     for (product, options, fault, verdict) in [
         ("mysql", "--hold 20m", "partition", "unsafe"),
-        ("mysql", "--hold 1m", "partition", "safe"),
         ("pottery", "--hold 1s --lease 45s", "partition", "unsafe"),
         ("consul", "--hold 1s", "partition", "unsafe"),
         ("redis-py", "--hold 26s --lease 30s", "partition", "unsafe"),
-        ("redis-py", "--hold 1s --lease 30s", "partition", "safe"),
+        ("redis-py-on-aof", "--hold 1s --lease 30s", "restart", "safe"),
         ("redsync", "--hold 16s --lease 20s", "failover", "unsafe"),
         ("etcd", "--hold 71s", "restart", "unsafe"),
         ("kazoo", "--hold 1m --lease 20s", "restart", "unsafe"),

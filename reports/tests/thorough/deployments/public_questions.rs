@@ -7,7 +7,7 @@ fn lease_gives_the_known_answers() {
     let project = Project::new();
     for (arguments, answer) in [
         // https://github.com/hashicorp/consul/issues/4508
-        ("consul --leases 25s", " 65 s"),
+        ("consul --leases 25s", " 65.1 s"),
         ("consul --pause 3s", "a lease of 10 s is enough"),
         // https://curator.apache.org/docs/tech-note-10
         ("interprocessmutex --leases 3s,15s,20s --pause 10s", "a lease of 20 s is enough"),

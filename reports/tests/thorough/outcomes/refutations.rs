@@ -5,6 +5,7 @@ use super::{built_in, default_cell};
 use locklab_contract::contract::Fencing;
 use locklab_scenarios::questions::{Harm, Question, Stall};
 use locklab_scenarios::scenario::{KnownLocks, Scenario};
+use locklab_sim::fault::FaultDuration;
 use locklab_sim::{Recording, RunOutcome};
 use std::path::{Path, PathBuf};
 
@@ -38,6 +39,14 @@ fn assert_covered(scenario: &Scenario, name: &str, row: Question) -> bool {
             assert!(Some(Harm::unfenced(*guarantee)) <= worst, "{place}");
             assert!(Harm::fenced(*guarantee, is_fenced) <= cell.fenced.harm(), "{place}");
             is_bad |= Harm::unfenced(*guarantee).is_some();
+            let limit = cell.unfenced.limit().filter(|_| Harm::unfenced(*guarantee).is_some());
+            assert!(limit.is_none_or(|it| it.companions.len() < scenario.faults.len()), "{place}");
+            if let (Some(limit), FaultDuration::For(size)) =
+                (limit, scenario.faults[0].kind.lasting())
+                && is_single
+            {
+                assert!(u128::from(limit.tolerated) < size.as_millis(), "{place}");
+            }
         }
         let control = lock.run(&scenario.without_faults(), seed, Recording::Nothing);
         let wait = longest_wait_ms(&outcome).saturating_sub(longest_wait_ms(&control));

@@ -127,7 +127,7 @@ impl Searched<'_> {
         let name = format!("{}:{settings}{ROLLOUT_EVERY}=20s", self.entry.description().name);
         let entry = program::locks().entry(&name).ok()?.deployed(self.entry.deployment());
         let read = |found: Searched<'_>| match found.counterexample(&found.rows[0].unfenced) {
-            Some(run) => {
+            Some(run) if found.subject.first_overlap_ms().is_some() => {
                 let description =
                     "two clients hold the lock when a new version is rolled out".to_owned();
                 FaultOutcome::Unsafe {
@@ -135,7 +135,8 @@ impl Searched<'_> {
                     only_if_long: false,
                 }
             }
-            None => FaultOutcome::Safe,
+            // The model starts the next pod at once, but no real one could overtake the last write.
+            _ => FaultOutcome::Safe,
         };
         search(&entry, scope, &[(Question::NoFault, Goals::Safety)], read).ok()
     }
@@ -167,18 +168,21 @@ impl Searched<'_> {
     pub(super) fn outcome(&self, evidence: &Evidence, fenced: bool) -> FaultOutcome {
         let (row, servers) = (evidence.row, self.subject.lock().servers());
         let is_failover = matches!(row, Question::ServerLost | Question::ServersPartitioned);
-        let reason = match safety(evidence, fenced).and_then(|it| self.counterexample(it)) {
+        // A database with a replica promises nothing where a fault might promote the replica. That is
+        // a failover, which has its own outcome. Otherwise the primary acts as a single server.
+        let is_primary = self.is_database() && servers == 2 && !is_failover;
+        let promotes = |it: &&SafetyEvidence| {
+            is_primary && it.harm.as_ref().is_some_and(|it| it.result < Harm::TwoHolders)
+        };
+        let own = safety(evidence, fenced).filter(|it| !promotes(it));
+        let reason = match own.and_then(|it| self.counterexample(it)) {
             Some(run) => {
                 let only_if_long = !fenced && run.tolerated_ms > Some(BRIEF_MS);
                 return FaultOutcome::Unsafe { run, only_if_long };
             }
             None if evidence.runs == 0 => return FaultOutcome::NotApplicable,
             None if let Some(reason) = why_open(evidence) => reason.to_owned(),
-            // A database with a replica promises nothing where a fault might promote the replica. That
-            // is a failover, which has its own outcome. Otherwise the primary acts as a single server.
-            None if self.is_database() && servers == 2 && !is_failover => {
-                return FaultOutcome::Safe;
-            }
+            None if is_primary => return FaultOutcome::Safe,
             // "Any timing" is more than a search can show, so it also takes the lock's promise.
             None if fenced && !self.is_promised(row, true) => {
                 format!("its tokens are not promised to increase when {}", row.clause())

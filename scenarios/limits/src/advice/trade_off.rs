@@ -101,6 +101,12 @@ impl LockLimits {
             Safety::Safe { .. } => LeaseTime::ForEver,
             Safety::SafeUpTo { pause_ms, .. } => LeaseTime::Millis(pause_ms),
             Safety::Unsafe { .. } => LeaseTime::Millis(0),
+            // The lock works, but the job outlasts its lease.
+            Safety::NotTested { .. }
+                if self.fault_free != FaultOutcome::Safe && self.takeover_ms.is_some() =>
+            {
+                LeaseTime::Millis(0)
+            }
             Safety::NotTested { .. } => LeaseTime::NotTested,
         }
     }
