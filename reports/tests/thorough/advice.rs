@@ -44,9 +44,11 @@ fn recommended(options: &str, have: &str) -> Vec<String> {
 /// Runs the first replay command in some output, and asserts that it loses an update.
 #[track_caller]
 fn assert_replay_loses_an_update(text: &str) {
-    let (_, command) = text.split_once(" run limit-").expect("a replay command");
-    let command: Vec<&str> = command.split(' ').take(5).collect();
-    assert_prints(&format!("run limit-{}", command.join(" ")), 0, &["no-lost-update violated"]);
+    let (_, command) = text.split_once(" run compare-").expect("a replay command");
+    let words = Vec::from_iter(command.split(' '));
+    let options = words[1..].chunks(2).take_while(|pair| pair[0].starts_with("--")).flatten();
+    let options: String = options.map(|word| format!(" {word}")).collect();
+    assert_prints(&format!("run compare-{}{options}", words[0]), 0, &["no-lost-update violated"]);
 }
 
 #[test]

@@ -33,6 +33,11 @@ pub enum Harm {
 }
 
 impl Harm {
+    /// Returns false for a harm that only precedes a loss of data.
+    pub fn loses_data(self) -> bool {
+        self >= Self::TwoHolders
+    }
+
     /// Returns what a violation shows about a storage without fencing. The run may have been
     /// fenced, because fencing only prevents harm.
     pub fn unfenced(violated: Guarantee) -> Option<Self> {
@@ -189,11 +194,11 @@ pub struct BrokenPromise {
 }
 
 impl SafetyEvidence {
-    /// Keeps a harm if it needs fewer or smaller faults than the known one.
+    /// Keeps a harm that loses data, and then one that needs fewer or smaller faults.
     pub(super) fn keep(&mut self, harm: Option<Worst<Harm>>, limit: Option<Limit>) {
         let rank = |harm: &Option<Worst<Harm>>, limit: &Option<Limit>| {
             let cost = limit.as_ref().map(|it| (it.companions.len(), it.tolerated));
-            harm.as_ref().map(|harm| (Reverse(cost), harm.result))
+            harm.as_ref().map(|harm| (harm.result.loses_data(), Reverse(cost), harm.result))
         };
         if rank(&harm, &limit) > rank(&self.harm, &self.limit) {
             (self.harm, self.limit) = (harm, limit);

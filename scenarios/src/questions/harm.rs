@@ -80,8 +80,13 @@ impl<'a> Search<'a> {
         }
     }
 
+    /// Returns the faults that are known to lose data.
     pub(super) fn limit(&mut self, is_fenced: bool) -> Option<Limit> {
-        self.safety(is_fenced)?.limit.clone()
+        let safety = self.safety(is_fenced)?;
+        safety
+            .limit
+            .clone()
+            .filter(|_| safety.harm.as_ref().is_some_and(|it| it.result.loses_data()))
     }
 
     fn try_aims(&mut self, aims: &[Aim], is_fenced: bool) {
@@ -89,7 +94,7 @@ impl<'a> Search<'a> {
         let reach = subject.reach(self.space.question);
         for aim in self.begin(aims) {
             let known =
-                self.safety(is_fenced).and_then(|it| Some((it.limit.clone()?, it.harm.clone()?)));
+                self.limit(is_fenced).zip(self.safety(is_fenced).and_then(|it| it.harm.clone()));
             let sizes = match known {
                 Some((limit, harm)) if limit.tolerated == 0 && harm.result == Harm::LostUpdate => {
                     return;
@@ -107,7 +112,10 @@ impl<'a> Search<'a> {
                     self.record(aim, size, trial);
                     break;
                 }
-                if size > 1 && !has_reacted {
+                // A client that notices no outage can still sleep through the end of a longer one.
+                let is_outage =
+                    aim.case.steps.first().is_some_and(|it| it.shape.nodes == [Group::Servers]);
+                if size > 1 && !has_reacted && !is_outage {
                     break;
                 }
             }
@@ -184,15 +192,28 @@ impl<'a> Search<'a> {
     /// Finds the smallest size at which an aim does harm, and records it unless other faults are to blame.
     pub(super) fn record(&mut self, aim: &Aim, size: u64, trial: Trial) {
         let (seed, is_fenced) = (trial.seed, trial.case.is_fenced);
-        if !self.is_to_blame(&trial) {
+        let is_known = self.safety(is_fenced).is_some_and(|it| it.harm.is_some());
+        if is_known && trial.harm().is_some_and(|it| !it.loses_data()) || !self.is_to_blame(&trial)
+        {
             return;
         }
+        let loses_data = trial.harm().is_some_and(Harm::loses_data);
         let is_sized = self.space.question.has_size() && self.task.goals != Goals::Promises;
         let (held, breaks_at, trial) = match is_sized {
             false => (0, size, trial),
             true => self.bisect((size, trial), |search, size| {
-                Some(search.attempt(aim, size, seed, true).0).filter(|it| it.harm().is_some())
+                Some(search.attempt(aim, size, seed, true).0)
+                    .filter(|it| it.harm().is_some_and(|it| it.loses_data() || !loses_data))
             }),
+        };
+        // Two holders lose an update only if the overlap has room for a read.
+        let ample = breaks_at + self.space.subject.exchange_ms;
+        let is_narrow = is_sized
+            && trial.harm() == Some(Harm::TwoHolders)
+            && self.space.question != Question::ClocksDrift;
+        let (breaks_at, trial) = match is_narrow.then(|| self.attempt(aim, ample, seed, true).0) {
+            Some(wider) if wider.harm() > trial.harm() => (ample, wider),
+            _ => (breaks_at, trial),
         };
         let companion = |step: &Step| match step.shape.action {
             Action::Pause => Some(Companion::Pause),
@@ -240,9 +261,10 @@ impl<'a> Search<'a> {
         }
         let setting = |key| subject.timeout_ms(key).unwrap_or(0);
         let rate = 2.0 - aim.calm.case.holder_rate(subject.setup);
-        let left = aim
-            .calm
-            .lease_left_ms
+        let left = [aim.calm.lease_left_ms, subject.fast_lease_left_ms]
+            .into_iter()
+            .flatten()
+            .min()
             .map(|left| ((left + setting("lock_delay")) as f64 / rate) as u64);
         self.less_margin(held.min(left.unwrap_or(held))).saturating_sub(setting("reconnect_delay"))
     }

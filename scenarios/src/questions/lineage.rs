@@ -99,7 +99,7 @@ impl Search<'_> {
             let shape = Shape::new(Cut, &keepers, minority);
             let moment = Moment::at(calm.requested.saturating_sub(subject.exchange_ms * 4));
             let cut = Step { shape, moment, size: subject.horizon_ms * 2 };
-            let job_ms = subject.max_job_ms.min(subject.lease_ms / 2);
+            let job_ms = subject.max_job_ms.min(subject.lease_ms / 4);
             // The tokens of a second job are beyond those with which the minority continues.
             let case = Case {
                 steps: vec![cut],

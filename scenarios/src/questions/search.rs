@@ -87,7 +87,7 @@ impl Subject<'_> {
             unaffected: None,
             unfenced: SafetyEvidence::default(),
             fenced: lock.semantics().fenced.then(SafetyEvidence::default),
-            reach: Some(self.reach(question)),
+            reach: Some(self.in_row(question).reach(question)),
             survival: None,
             stall: None,
             typical_stall: None,
@@ -106,7 +106,9 @@ impl Subject<'_> {
             // After a long outage, a client can sleep through the restart.
             Question::ServerRestarts => self.horizon_ms * 3,
             // A replica may take over only long after a lease has expired.
-            Question::ServersPartitioned if self.lock.servers() == 2 => self.patience_ms,
+            Question::ServersPartitioned if self.lock.servers() == 2 => {
+                self.patience_ms.min(self.horizon_ms * 6)
+            }
             _ => self.horizon_ms,
         }
     }
@@ -133,6 +135,7 @@ impl Subject<'_> {
 impl<'a> Search<'a> {
     /// Returns a search that only plans its aims.
     pub(super) fn unstarted(subject: &'a Subject<'a>, question: Question) -> Self {
+        let subject = subject.in_row(question);
         let task = Task { seed: 1, effort: Task::EFFORT, goals: Goals::Promises };
         let (space, evidence) = (Space::new(question, subject), subject.untested(question));
         Self {

@@ -16,7 +16,7 @@ use locklab_contract::contract::{Guarantee, Promise, Trigger};
 use locklab_contract::id::NodeId;
 use locklab_contract::text::parse_duration;
 use locklab_contract::time::Time;
-use locklab_sim::network::Transport;
+use locklab_sim::network::{Network, Transport};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -34,6 +34,12 @@ const LONG_JOB_MS: u64 = 3_600_000;
 
 /// The longest job under a lock that has two holders even without a fault if jobs are long.
 pub(super) const BRIEF_JOB_MS: u64 = 1_000;
+
+/// The time in which the servers of a lock without a lease recover from a fault.
+const RECOVERY_MS: u64 = 60_000;
+
+/// A message that takes no longer than this makes no request time out.
+const FAST_HOP: Duration = Duration::from_millis(15);
 
 /// The number of rivals if waiters time the lease themselves. One of them polls at the right moment.
 const CROWD: u64 = 8;
@@ -71,6 +77,10 @@ pub struct Subject<'a> {
     /// The time that the messages of an acquire and a release take.
     pub(super) exchange_ms: u64,
     pub(super) timelines: Timelines,
+    /// The least time that its lease has left on a fast network, if this one is slower.
+    pub(super) fast_lease_left_ms: Option<u64>,
+    /// The same lock with a shorter horizon for the faults of its servers, if it has no lease.
+    brief: Option<Box<Self>>,
 }
 
 impl<'a> Subject<'a> {
@@ -85,6 +95,11 @@ impl<'a> Subject<'a> {
         {
             subject.max_job_ms = BRIEF_JOB_MS.min(overlap_ms / 2).max(1);
             subject.timelines = Timelines::default();
+        }
+        subject.fast_lease_left_ms = subject.observe_fast_network();
+        let brief_ms = RECOVERY_MS.max(setup.stated_pause_ms().unwrap_or(0));
+        if subject.timeout_ms(LEASE).is_none() && subject.horizon_ms > brief_ms {
+            subject.brief = Some(Box::new(subject.copy(setup, brief_ms)));
         }
         subject
     }
@@ -132,7 +147,49 @@ impl<'a> Subject<'a> {
             max_job_ms: SHORT_JOB_MS,
             exchange_ms,
             timelines: Timelines::default(),
+            fast_lease_left_ms: None,
+            brief: None,
         }
+    }
+
+    /// Returns a copy in another system or with another horizon, with all that was observed.
+    fn copy<'b>(&self, setup: &'b Setup, horizon_ms: u64) -> Subject<'b> {
+        Subject {
+            has_leader: self.has_leader,
+            server_events: self.server_events.clone(),
+            start_ms: self.start_ms,
+            horizon_ms,
+            patience_ms: self.patience_ms,
+            max_job_ms: self.max_job_ms,
+            ..Subject::unobserved(&self.entry, setup)
+        }
+    }
+
+    /// Returns it as a row tests it. The keep-alive of a lock without a lease takes hours, and its
+    /// servers recover long before that.
+    pub(super) fn in_row(&self, question: Question) -> &Self {
+        use Question::*;
+        let is_of_servers = matches!(
+            question,
+            ServerRestarts
+                | ServerLost
+                | ServerLosesDisk
+                | ServersPartitioned
+                | RegionLost
+                | RegionPartitioned
+        );
+        self.brief.as_deref().filter(|_| is_of_servers).unwrap_or(self)
+    }
+
+    /// A client whose requests time out keeps its lease fresh with retries, but only until one reply
+    /// arrives in time. Its regular interval shows on a fast network.
+    fn observe_fast_network(&self) -> Option<u64> {
+        let is_slow = hop(&self.setup.base) > FAST_HOP && self.lock.host().sees_servers();
+        let mut setup =
+            Some(self.setup).filter(|_| is_slow && self.lock.semantics().renews)?.clone();
+        setup.base.network =
+            Network { transport: setup.base.network.transport, ..Network::default() };
+        self.copy(&setup, self.horizon_ms).calm(1, false, false)?.lease_left_ms
     }
 
     /// Learns whether it has a leader, when it is ready, and which events its servers report.

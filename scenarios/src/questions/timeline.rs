@@ -64,7 +64,7 @@ impl Subject<'_> {
         is_on_connections: bool,
         is_short: bool,
     ) -> Option<Arc<Timeline>> {
-        let key = (seed, is_on_connections, is_short || self.max_job_ms <= SHORT_JOB_MS);
+        let key = (seed, is_on_connections, is_short);
         let known = || self.timelines.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(timeline) = known().get(&key) {
             return timeline.clone();
@@ -78,9 +78,12 @@ impl Subject<'_> {
         let semantics = self.lock.semantics();
         let is_partial = !is_short && semantics.renews && job_ms < self.horizon_ms;
         if let Some(long) = is_partial.then(|| observe(self.horizon_ms)).flatten() {
-            // A session ages while its client is idle, so even a short job can meet a renewal.
+            // A session ages while its client is idle, so even a short job can meet an old lease.
             let is_session = semantics.lease_precedes_grant;
-            if let Some(aged) = long.aged(job_ms).filter(|_| is_session) {
+            if let Some(aged) = long
+                .aged(job_ms, self.exchange_ms)
+                .filter(|_| is_session && job_ms < self.lease_ms / 2)
+            {
                 timeline = self.observe(aged, seed).or(timeline);
             }
             // Renewals that follow a timer of their own may have any phase.
@@ -291,13 +294,12 @@ impl Timeline {
         Some(lease.saturating_sub(age))
     }
 
-    /// Returns the case of two jobs of this length, of which the second meets a renewal.
-    fn aged(&self, job_ms: u64) -> Option<Case> {
+    /// Returns the case of two jobs of this length, of which the second ends just before a renewal.
+    fn aged(&self, job_ms: u64, exchange_ms: u64) -> Option<Case> {
         let mut sent = Vec::from_iter(self.renewals().iter().map(|it| it.sent));
         sent.sort_unstable();
         let period = sent.get(1).map_or(sent.first()? - self.requested, |next| next - sent[0]);
-        // The first job, half of the second, and the messages of both.
-        let busy = job_ms * 3 / 2 + self.lead_ms() * 2;
+        let busy = (job_ms + self.lead_ms() + exchange_ms) * 2;
         let mut renewal = sent[0] - self.requested;
         while renewal < busy + self.case.load.idle_ms {
             renewal += period.max(1);

@@ -156,7 +156,7 @@ fn a_mechanism_applies_to_other_products_leases_and_jobs() {
     ] {
         assert_eq!(limits(options, product)[fault]["verdict"], verdict, "{product} {options}");
     }
-    assert_prints("lease python-redis-lock --hold 1m --leases 10s --rtt 100ms", 0, &["10 s 3 s"]);
+    assert_prints("lease python-redis-lock --hold 1m --leases 10s --rtt 100ms", 0, &["10 s 2.9 s"]);
     assert_prints("lease etcd-mutex --leases 60s", 0, &["60 s 4.4 s"]);
     assert!(limits("--lease 30s", "etcdctl")["pause"]["pause_ms"].as_u64() < Some(5_000));
 }

@@ -60,7 +60,7 @@ fn each_command_names_the_keys_that_it_cannot_use() {
     assert_eq!(ignored_lines("run calm ttl"), [2]);
     assert_eq!(ignored_lines("load ttl --rate 10"), [2, 4]);
     assert_eq!(ignored_lines("compare ttl --seeds 1"), [1, 2, 4]);
-    assert_eq!(ignored_lines("lease"), [1, 2, 4, 5]);
+    assert_eq!(ignored_lines("lease"), [1, 2, 4]);
     let output = project.run("compare ttl --scenario calm --system s.toml --format json");
     assert_eq!(output.status.code(), Some(3), "`heal_at` was not applied");
     assert_eq!(Report::from_json(&stdout(&output)).unwrap().scenarios[0].clients, 4);

@@ -171,10 +171,7 @@ impl Searched<'_> {
         // A database with a replica promises nothing where a fault might promote the replica. That is
         // a failover, which has its own outcome. Otherwise the primary acts as a single server.
         let is_primary = self.is_database() && servers == 2 && !is_failover;
-        let promotes = |it: &&SafetyEvidence| {
-            is_primary && it.harm.as_ref().is_some_and(|it| it.result < Harm::TwoHolders)
-        };
-        let own = safety(evidence, fenced).filter(|it| !promotes(it));
+        let own = safety(evidence, fenced).filter(|_| !(is_primary && fenced));
         let reason = match own.and_then(|it| self.counterexample(it)) {
             Some(run) => {
                 let only_if_long = !fenced && run.tolerated_ms > Some(BRIEF_MS);

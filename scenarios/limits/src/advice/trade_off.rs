@@ -103,7 +103,9 @@ impl LockLimits {
             Safety::Unsafe { .. } => LeaseTime::Millis(0),
             // The lock works, but the job outlasts its lease.
             Safety::NotTested { .. }
-                if self.fault_free != FaultOutcome::Safe && self.takeover_ms.is_some() =>
+                if self.fault_free != FaultOutcome::Safe
+                    && self.takeover_ms.is_some()
+                    && self.lease_is_fixed =>
             {
                 LeaseTime::Millis(0)
             }

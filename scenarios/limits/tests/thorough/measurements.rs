@@ -25,7 +25,9 @@ fn profiles_find_the_measured_violations_and_limits() {
         let setup = Setup::of(&entry, Scenario::default()).with_own_timeouts();
         let subject = Subject::new(&entry, &setup);
         let search = |row, goals| {
-            subject.search(row, Task { seed: 1, effort: Task::EFFORT, goals }, &|| true)
+            let seed =
+                |seed| subject.search(row, Task { seed, effort: Task::EFFORT, goals }, &|| true);
+            seed(1).and(seed(2))
         };
         let faults = |name| all.iter().filter_map(move |it| it.faults.get(name));
         for (name, row) in [
