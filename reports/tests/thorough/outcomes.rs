@@ -148,7 +148,7 @@ fn the_table_fits_a_screen_and_states_its_lessons() {
     assert!(page.lines().all(|line| line.chars().count() <= 100), "{page}");
     let text = Vec::from_iter(page.split_whitespace()).join(" ");
     let lessons = "All need fencing, a storage that rejects stale tokens. Only raft keeps granting after a lost server. two-phase costs most per grant. \
-        Fencing fails for ttl if a server loses its disk, and for two-phase and raft if a server loses its disk during 2 partitions.";
+        If a server loses its disk, fencing fails for ttl, for two-phase during 2 partitions and for raft during a partition.";
     assert!(text.contains(lessons), "{page}");
     assert_eq!(
         default_cell("ttl", Question::NoFault).text(Objective::Abort),

@@ -53,7 +53,19 @@ impl Aim {
         }
         let lasts = case.steps.iter().map(Step::duration_ms).max().unwrap_or_default();
         let rate = case.holder_rate(subject.setup);
-        let wait = self.onset_ms.saturating_sub(self.calm.granted) + lasts + horizon;
+        let mut wait = self.onset_ms.saturating_sub(self.calm.granted) + lasts + horizon;
+        // After an outage, the leases start again, and the first rival may still be backing off.
+        if case
+            .steps
+            .first()
+            .is_some_and(|it| it.shape.nodes == [Servers] && it.shape.action == Reboot)
+        {
+            wait += horizon / 2;
+            case.load.late_ms = case
+                .load
+                .late_ms
+                .map(|it| if case.is_fenced { it } else { self.onset_ms + lasts + 1 });
+        }
         if self.is_open_ended {
             case.load.job_ms = subject.max_job_ms.min(wait);
         }

@@ -97,15 +97,14 @@ impl Search<'_> {
             let (victim, minority) = (others[0], &others[others.len() - others.len() / 2..]);
             let keepers = [&[key], &others[1..others.len() - minority.len()]].concat();
             let shape = Shape::new(Cut, &keepers, minority);
-            let moment = Moment::at(calm.requested.saturating_sub(subject.exchange_ms * 4));
-            let cut = Step { shape, moment, size: subject.horizon_ms * 2 };
+            let cut = Step { shape, moment: Moment::at(0), size: subject.horizon_ms };
             let job_ms = subject.max_job_ms.min(subject.lease_ms / 4);
-            // The tokens of a second job are beyond those with which the minority continues.
-            let case = Case {
-                steps: vec![cut],
-                ..calm.case.with_load(|it| (it.jobs, it.job_ms) = (2, job_ms))
-            };
-            let timeline = Arc::new(subject.observe(case, seed).filter(|_| !minority.is_empty())?);
+            let case = Case { steps: vec![cut], ..calm.case.with_load(|it| it.job_ms = job_ms) };
+            let timeline = Arc::new(
+                subject
+                    .observe(case, seed)
+                    .filter(|it| !minority.is_empty() && it.leader == calm.leader)?,
+            );
             let aim = self.aim(&timeline, &Shape::new(Wipe, &[victim], &[]), timeline.granted + 1);
             Some(Aim { is_open_ended: false, ..aim })
         };

@@ -70,7 +70,7 @@ impl Search<'_> {
             let mut shapes = self.shapes(&calm);
             let is_fatal = self.space.question == Question::RegionLost;
             shapes.retain(|it| {
-                !it.involves(Group::Storage) && !(is_fatal && it.involves(Group::Holder))
+                !(it.involves(Group::Storage) || is_fatal && it.involves(Group::Holder))
             });
             for (first, shape) in shapes.iter().enumerate() {
                 for (second, onset_ms) in instants.iter().enumerate() {

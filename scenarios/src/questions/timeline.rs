@@ -22,9 +22,12 @@ use std::time::Duration;
 /// The number of phases that are tried if a lock's renewals cannot be observed.
 const BLIND_PHASES: u64 = 6;
 
-/// The timelines without faults, by seed, kind of link and length of the job.
+/// The timelines without faults.
 #[derive(Debug, Default)]
-pub(super) struct Timelines(Mutex<BTreeMap<(u64, bool, bool), Option<Arc<Timeline>>>>);
+pub(super) struct Timelines(Mutex<BTreeMap<Key, Option<Arc<Timeline>>>>);
+
+/// A seed, whether the links are connections, and whether the job is short.
+type Key = (u64, bool, bool);
 
 /// A message that was delivered. Times are in milliseconds from the start of the run.
 #[derive(Clone, Copy, Debug)]
@@ -51,6 +54,8 @@ pub(super) struct Timeline {
     reply_ms: u64,
     /// The least time that the servers' lease has left during the job, if they report one.
     pub(super) lease_left_ms: Option<u64>,
+    /// Whether the holder's lease began again during its acquire.
+    is_refreshed_by_acquire: bool,
     /// The silence that separates two exchanges, such as the acquire and a renewal.
     silence_ms: u64,
 }
@@ -79,12 +84,11 @@ impl Subject<'_> {
         let is_partial = !is_short && semantics.renews && job_ms < self.horizon_ms;
         if let Some(long) = is_partial.then(|| observe(self.horizon_ms)).flatten() {
             // A session ages while its client is idle, so even a short job can meet an old lease.
-            let is_session = semantics.lease_precedes_grant;
-            if let Some(aged) = long
-                .aged(job_ms, self.exchange_ms)
-                .filter(|_| is_session && job_ms < self.lease_ms / 2)
-            {
-                timeline = self.observe(aged, seed).or(timeline);
+            let mut is_session = semantics.lease_precedes_grant;
+            let aged = long.aged(job_ms, self.exchange_ms).filter(|_| is_session);
+            if let Some(aged) = aged.and_then(|case| self.observe(case, seed)) {
+                is_session = !aged.is_refreshed_by_acquire;
+                timeline = Some(aged);
             }
             // Renewals that follow a timer of their own may have any phase.
             let fresh = self.lease_ms.saturating_sub(job_ms + self.exchange_ms);
@@ -139,6 +143,9 @@ impl Subject<'_> {
             messages,
             reply_ms,
             lease_left_ms: None,
+            is_refreshed_by_acquire: refreshes
+                .iter()
+                .any(|(at, _)| (requested..=granted + self.exchange_ms).contains(at)),
             silence_ms,
         };
         timeline.lease_left_ms = timeline.least_lease_left(&refreshes);
@@ -298,6 +305,8 @@ impl Timeline {
     fn aged(&self, job_ms: u64, exchange_ms: u64) -> Option<Case> {
         let mut sent = Vec::from_iter(self.renewals().iter().map(|it| it.sent));
         sent.sort_unstable();
+        // A longer job meets a renewal by itself.
+        sent.first().filter(|first| self.granted + job_ms < **first)?;
         let period = sent.get(1).map_or(sent.first()? - self.requested, |next| next - sent[0]);
         let busy = (job_ms + self.lead_ms() + exchange_ms) * 2;
         let mut renewal = sent[0] - self.requested;

@@ -83,3 +83,16 @@ fn a_fault_affects_a_holder_until_its_connection_has_retransmitted() {
     let lost = |lease| violations("two-phase", Guarantee::LeaseKept, &text(lease))[1];
     assert_eq!(["1s", "1200ms", "1500ms"].map(lost), [0; 3]);
 }
+
+/// The client gives its session up during the outage, and the restarted servers give it a whole lease.
+#[test]
+fn a_raft_client_ends_a_session_that_it_gave_up_during_a_release() {
+    let text = "heal_at = '40s'
+        workload = { hold = '1s', think = '3s', sections = 1 }
+        [[fault]]
+        when = { event = 'checked' }
+        crash = { target = 'servers', for = '6800ms' }
+        [lock.raft]
+        servers = 3";
+    assert_eq!(violations("raft", Guarantee::NeverWasted, text)[0], 0);
+}

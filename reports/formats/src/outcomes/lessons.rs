@@ -18,7 +18,7 @@ impl OutcomeTable<'_> {
                 .flatten(),
         );
         lessons.extend(self.dearest());
-        lessons.extend(self.harms_despite_fencing());
+        lessons.extend(self.rows.iter().filter_map(|row| self.harms_despite_fencing(row)));
         lessons.extend(self.fixed_leases());
         lessons.extend(self.rows.iter().filter_map(|row| self.decisive_setting(row)));
         lessons.extend(self.stated_outage());
@@ -88,26 +88,23 @@ impl OutcomeTable<'_> {
         (is_dearest && !others.is_empty()).then(|| format!("{name} costs most per grant."))
     }
 
-    /// Names, for each lock, the fewest faults after which a fenced storage loses an update.
-    fn harms_despite_fencing(&self) -> Option<String> {
-        let mut groups: Vec<(String, Vec<&str>)> = Vec::new();
-        for (index, lock) in self.locks.iter().enumerate() {
-            let answers = self.rows.iter().map(|row| &row.answers[index]);
-            let losses = answers.filter(|it| it.fenced.harm() == Some(Harm::LostUpdate));
-            let others = |it: &Answer| it.fenced.limit().map_or(0, |limit| limit.companions.len());
-            let Some(answer) = losses.min_by_key(|it| others(it)) else { continue };
+    /// Names the locks whose fenced storage loses an update in a row, with the other faults that each needs.
+    fn harms_despite_fencing(&self, row: &Row) -> Option<String> {
+        let mut groups: Vec<(Option<String>, Vec<&str>)> = Vec::new();
+        let answers = self.locks.iter().zip(&row.answers);
+        for (lock, answer) in answers.filter(|(_, it)| it.fenced.harm() == Some(Harm::LostUpdate)) {
             let others = answer.fenced.limit().and_then(|limit| companions(&limit.companions));
-            let clause = answer.question.clause().to_owned()
-                + &others.map(|it| format!(" during {it}")).unwrap_or_default();
-            match groups.iter_mut().find(|(known, _)| *known == clause) {
+            match groups.iter_mut().find(|(known, _)| *known == others) {
                 Some((_, names)) => names.push(&lock.name),
-                None => groups.push((clause, vec![&lock.name])),
+                None => groups.push((others, vec![&lock.name])),
             }
         }
-        let clauses = Vec::from_iter(
-            groups.iter().map(|(clause, names)| format!("{} if {clause}", list(names))),
-        );
-        (!clauses.is_empty()).then(|| format!("Fencing fails for {}.", clauses.join(", and for ")))
+        let clause = |(others, names): &(Option<String>, Vec<&str>)| match others {
+            Some(others) => format!("for {} during {others}", list(names)),
+            None => format!("for {}", list(names)),
+        };
+        let locks = list(groups.iter().map(clause));
+        (!locks.is_empty()).then(|| format!("If {}, fencing fails {locks}.", row.question.clause()))
     }
 
     /// Names the locks whose jobs use up their lease, if others renew theirs and tolerate longer pauses.

@@ -2,7 +2,7 @@
 //! the locks that it harms or stalls.
 
 use super::{built_in, default_cell};
-use locklab_contract::contract::Fencing;
+use locklab_contract::contract::{Fencing, Guarantee};
 use locklab_scenarios::questions::{Harm, Question, Stall};
 use locklab_scenarios::scenario::{KnownLocks, Scenario};
 use locklab_sim::fault::FaultDuration;
@@ -39,6 +39,9 @@ fn assert_covered(scenario: &Scenario, name: &str, row: Question) -> bool {
             assert!(Some(Harm::unfenced(*guarantee)) <= worst, "{place}");
             assert!(Harm::fenced(*guarantee, is_fenced) <= cell.fenced.harm(), "{place}");
             is_bad |= Harm::unfenced(*guarantee).is_some();
+            let fenced =
+                cell.fenced.limit().filter(|_| is_fenced && *guarantee == Guarantee::NoLostUpdate);
+            assert!(fenced.is_none_or(|it| it.companions.len() < scenario.faults.len()), "{place}");
             let limit = cell.unfenced.limit().filter(|_| Harm::unfenced(*guarantee).is_some());
             assert!(limit.is_none_or(|it| it.companions.len() < scenario.faults.len()), "{place}");
             if let (Some(limit), FaultDuration::For(size)) =
