@@ -5,7 +5,7 @@ use super::aims::Aim;
 use super::case::Case;
 use super::evidence::{RunId, Stall, Survival, Worst};
 use super::search::{Goals, Search};
-use super::step::{Action, Group, Step};
+use super::step::{Action, Group, Shape, Step};
 use super::timeline::Timeline;
 use super::trial::{Trial, Until};
 
@@ -184,6 +184,14 @@ impl Search<'_> {
                 );
             }
         }
+        // A lock that its holder gives up must expire, and a clock that is set back delays that.
+        let abandoned = self.calms(false).into_iter().filter(|it| it.job.lost.is_some());
+        let back = Shape::new(Action::Back, &[Group::Servers], &[]);
+        for calm in abandoned
+            .filter(|_| self.space.question == Question::ClockJumps && self.space.can_inject(&back))
+        {
+            ranked.push((1, self.aim(&calm, &back, calm.work_ends())));
+        }
         ranked.sort_by_key(|(rank, _)| *rank);
         // One rival finds a free lock later than a crowd does.
         let alone = |aim: Aim| Aim {
@@ -218,7 +226,9 @@ impl Search<'_> {
         let trial = self.run(case, seed, until);
         let stall = match trial.outage(subject.start_ms) {
             _ if trial.is_inconclusive() || trial.onset_ms().is_none() => return None,
-            (_, true) if is_lasting => Stall::UntilHealed,
+            (_, true) if is_lasting || self.space.question == Question::ClockJumps => {
+                Stall::UntilHealed
+            }
             (_, true) => Stall::Endless,
             (wait, false) => Stall::Millis(wait),
         };

@@ -115,7 +115,8 @@ impl Subject<'_> {
         case.load.rival_idle_ms = granted + 1;
         case.until_ms = Some(granted + job_ms.min(self.horizon_ms) + self.exchange_ms * 3);
 
-        let mut reader = Reader::default();
+        let has_session = self.lock.semantics().lease_precedes_grant;
+        let mut reader = Reader { has_session, ..Reader::default() };
         let mut listen = |entry| {
             reader.read(entry, granted);
             ControlFlow::Continue(())
@@ -126,10 +127,14 @@ impl Subject<'_> {
             seed,
             Recording::Streamed(&mut listen),
         );
-        let Reader { events, mut messages, replies, refreshes, leader } = reader;
+        let Reader { events, mut messages, replies, mut refreshes, leader, .. } = reader;
         let job = Job::of(&events, case.load.jobs);
         let (requested, granted) = job.requested.zip(job.granted)?;
         messages.retain(|message| message.sent >= requested);
+        // A follower may confirm the grant before it reports that refresh to the leader.
+        for (at, _) in refreshes.iter_mut().filter(|(at, _)| *at <= granted + self.exchange_ms) {
+            *at = granted.min(*at);
+        }
         let reply = replies.iter().find(|reply| Some(**reply) >= job.read).zip(job.read);
         let reply_ms = reply.map_or(self.exchange_ms / 6, |(reply, read)| reply - read);
         let silence_ms = (self.exchange_ms * 2).min(self.lease_ms / 8);
@@ -145,7 +150,7 @@ impl Subject<'_> {
             lease_left_ms: None,
             is_refreshed_by_acquire: refreshes
                 .iter()
-                .any(|(at, _)| (requested..=granted + self.exchange_ms).contains(at)),
+                .any(|(at, _)| (requested..=granted).contains(at)),
             silence_ms,
         };
         timeline.lease_left_ms = timeline.least_lease_left(&refreshes);
@@ -164,6 +169,8 @@ impl Subject<'_> {
 /// Collects what a timeline needs from a trace.
 #[derive(Default)]
 struct Reader {
+    /// Whether a grant has only what is left of its session's lease.
+    has_session: bool,
     events: Vec<TriggerEvent>,
     messages: Vec<Message>,
     /// When the storage's replies reach the holder.
@@ -199,6 +206,7 @@ impl Reader {
                     LeaseEvent::Granted { owner, lease: Some(lease), .. }
                     | LeaseEvent::Renewed { owner, lease: Some(lease), .. },
                 ) = event
+                    && matches!(event, Event::Session(_)) == self.has_session
                 {
                     self.refreshes.extend((owner.client == HOLDER).then_some((now, millis(lease))));
                 }

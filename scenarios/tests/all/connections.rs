@@ -68,30 +68,25 @@ fn a_file_without_a_transport_keeps_the_network_that_it_was_written_for() {
     assert_eq!(transport("name = 'some'\nnetwork.duplicate_percent = 5"), Transport::Datagrams);
 }
 
-/// The renewal that the cut drops is sent again 1.4 s later, when the lease is over.
+/// A client is granted the lock again after the cut, while one of its connections still backs off.
 #[test]
 fn a_fault_affects_a_holder_until_its_connection_has_retransmitted() {
-    let text = |lease: &str| {
-        format!(
-            "lock.lease = '{lease}'
-            workload.hold = '8s'
-            [[fault]]
-            when = {{ event = 'granted', after = '300ms' }}
-            cut = {{ from = 'subject', to = 'servers', for = '650ms' }}"
-        )
-    };
-    let lost = |lease| violations("two-phase", Guarantee::LeaseKept, &text(lease))[1];
-    assert_eq!(["1s", "1200ms", "1500ms"].map(lost), [0; 3]);
+    let text = "lock.lease = '1s'
+        workload = { hold = { min = '1s', max = '5s' }, think = '50ms' }
+        [[fault]]
+        when = { time = '1s', every = '3100ms' }
+        cut = { from = 'holder', to = 'servers', for = '800ms' }";
+    assert_eq!(violations("two-phase", Guarantee::LeaseKept, text), [0; 3]);
 }
 
 /// The client gives its session up during the outage, and the restarted servers give it a whole lease.
 #[test]
 fn a_raft_client_ends_a_session_that_it_gave_up_during_a_release() {
     let text = "heal_at = '40s'
-        workload = { hold = '1s', think = '3s', sections = 1 }
+        workload = { hold = '3s', think = '3s', sections = 1 }
         [[fault]]
         when = { event = 'checked' }
-        crash = { target = 'servers', for = '6800ms' }
+        crash = { target = 'servers', for = '6500ms' }
         [lock.raft]
         servers = 3";
     assert_eq!(violations("raft", Guarantee::NeverWasted, text)[0], 0);

@@ -2,9 +2,11 @@
 //! the locks that it harms or stalls.
 
 use super::{built_in, default_cell};
-use locklab_contract::contract::{Fencing, Guarantee};
+use locklab_contract::contract::{Fencing, Guarantee, Trigger};
+use locklab_scenarios::any_lock::AnyLock;
 use locklab_scenarios::questions::{Harm, Question, Stall};
 use locklab_scenarios::scenario::{KnownLocks, Scenario};
+use locklab_sim::explore::Exploration;
 use locklab_sim::fault::FaultDuration;
 use locklab_sim::{Recording, RunOutcome};
 use std::path::{Path, PathBuf};
@@ -19,6 +21,21 @@ fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> {
 fn longest_wait_ms(run: &RunOutcome) -> u64 {
     let longest = run.measures.acquire_latencies.longest().max(run.measures.unserved.longest());
     longest.unwrap_or_default().as_millis() as u64
+}
+
+/// The longest time without a grant. A client that starves while others are served is no outage.
+fn longest_gap_ms(lock: &dyn AnyLock, scenario: &Scenario, seed: u64) -> u64 {
+    let run = lock.explore(
+        scenario,
+        seed,
+        Exploration { records_events: true, ..Exploration::default() },
+    );
+    let grants = Vec::from_iter(run.events.iter().filter(|it| it.trigger == Trigger::Granted));
+    grants
+        .windows(2)
+        .map(|it| it[1].at.since(it[0].at).as_millis() as u64)
+        .max()
+        .unwrap_or(u64::MAX)
 }
 
 /// Asserts that the cell is at least as bad as each run, and returns true if any run was bad.
@@ -54,7 +71,12 @@ fn assert_covered(scenario: &Scenario, name: &str, row: Question) -> bool {
         let control = lock.run(&scenario.without_faults(), seed, Recording::Nothing);
         let wait = longest_wait_ms(&outcome).saturating_sub(longest_wait_ms(&control));
         let stall = cell.stall.as_ref().expect("a measured stall").result;
-        let least = wait.saturating_sub((wait / 5).max(STALL_MS));
+        let gap = longest_gap_ms(&*lock, scenario, seed).saturating_sub(longest_gap_ms(
+            &*lock,
+            &scenario.without_faults(),
+            seed,
+        ));
+        let least = gap.min(wait).saturating_sub((wait / 5).max(STALL_MS));
         assert!(!is_single || stall >= Stall::Millis(least), "{wait} ms for {place}");
         is_bad |= wait >= STALL_MS;
     }

@@ -195,7 +195,9 @@ fn too_slow(entry: &RegisteredLock, subject: &Subject<'_>) -> Option<String> {
     let fix = match list(
         raised.map(|(key, time)| format!("`{key}` to {}", exact_duration(millis(time)))),
     ) {
-        settings if settings.is_empty() => String::new(),
+        settings if settings.is_empty() => {
+            " No setting of its model is enough for that.".to_owned()
+        }
         settings => format!(" Raise {settings}."),
     };
     Some(format!(
