@@ -9,6 +9,7 @@ use super::step::Group::*;
 use super::step::{Action, Group, Moment, Shape, Step};
 use super::subject::{BRIEF_JOB_MS, Subject};
 use super::timeline::Timeline;
+use super::trial::Job;
 use locklab_contract::contract::Trigger;
 use std::sync::Arc;
 
@@ -55,16 +56,17 @@ impl Aim {
         let rate = case.holder_rate(subject.setup);
         let mut wait = self.onset_ms.saturating_sub(self.calm.granted) + lasts + horizon;
         // After an outage, the leases start again, and the first rival may still be backing off.
-        if case
-            .steps
-            .first()
-            .is_some_and(|it| it.shape.nodes == [Servers] && it.shape.action == Reboot)
-        {
+        if case.steps.first().is_some_and(|it| {
+            it.shape.nodes == [Servers] && matches!(it.shape.action, Reboot | Restart)
+        }) {
             wait += horizon / 2;
-            case.load.late_ms = case
-                .load
-                .late_ms
-                .map(|it| if case.is_fenced { it } else { self.onset_ms + lasts + 1 });
+            case.load.late_ms = case.load.late_ms.map(|it| {
+                if case.is_fenced || case.load.rivals == QUEUE {
+                    it
+                } else {
+                    self.onset_ms + lasts + 1
+                }
+            });
         }
         if self.is_open_ended {
             case.load.job_ms = subject.max_job_ms.min(wait);
@@ -81,6 +83,11 @@ impl Aim {
         let rest = if job_ms < horizon { horizon } else { horizon / 8 };
         case.until_ms = Some(end + lasts.min(MAX_BACKOFF_MS) + rest + subject.exchange_ms * 10);
         case
+    }
+
+    /// Returns true if its fault has delayed the grant of a job.
+    pub(super) fn delays(&self, job: &Job, subject: &Subject<'_>) -> bool {
+        job.granted.is_none_or(|it| it > self.calm.granted + subject.exchange_ms)
     }
 
     /// Adds a fault that accompanies the row's own.

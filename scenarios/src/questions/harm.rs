@@ -11,7 +11,7 @@ use super::search::{Goals, Search};
 use super::setup::millis;
 use super::step::{Action, Group, Step};
 use super::subject::Subject;
-use super::trial::{Trial, Until, at_ms};
+use super::trial::{Job, Trial, Until, at_ms};
 use locklab_contract::contract::{Guarantee, Promise, Trigger};
 use locklab_sim::tcp;
 
@@ -106,18 +106,32 @@ impl<'a> Search<'a> {
                 return;
             }
             let aim = &Aim { case: Case { is_fenced, ..aim.case.clone() }, ..aim.clone() };
-            for size in sizes {
-                let (trial, has_reacted) = self.attempt(aim, size, aim.calm.seed, false);
-                if trial.harm().is_some() {
-                    self.record(aim, size, trial);
-                    break;
-                }
-                // A client that notices no outage can still sleep through the end of a longer one.
-                let is_outage =
-                    aim.case.steps.first().is_some_and(|it| it.shape.nodes == [Group::Servers]);
-                if size > 1 && !has_reacted && !is_outage {
-                    break;
-                }
+            self.try_sizes(aim, sizes);
+        }
+    }
+
+    /// Tries sizes in order, until one does harm or the holder does not notice one.
+    fn try_sizes(&mut self, aim: &Aim, mut sizes: Vec<u64>) {
+        let subject = self.space.subject;
+        let is_outage =
+            aim.case.steps.first().is_some_and(|it| {
+                it.shape.nodes == [Group::Servers] && !it.shape.action.is_on_clock()
+            });
+        let mut may_end_early = is_outage && sizes.len() > 1;
+        sizes.reverse();
+        while let Some(size) = sizes.pop() {
+            let (trial, job) = self.attempt(aim, size, aim.calm.seed, false);
+            if trial.harm().is_some() {
+                return self.record(aim, size, trial);
+            }
+            // The servers can return after the lease has ended, but before the holder gives up.
+            if let Some(lost) = job.lost.filter(|_| may_end_early) {
+                sizes.push(lost.saturating_sub(aim.onset_ms + subject.lease_ms / 8).max(1));
+                may_end_early = false;
+            }
+            // A client that notices no outage can still sleep through the end of a longer one.
+            if size > 1 && !is_outage && !job.is_lost() && !aim.delays(&job, subject) {
+                return;
             }
         }
     }
@@ -129,6 +143,8 @@ impl<'a> Search<'a> {
         let is_early = aim.onset_ms <= aim.calm.granted;
         match action {
             _ if !self.space.question.has_size() => vec![reach],
+            // A queue needs only an outage that outlasts its sessions.
+            Some(Action::Reboot) if aim.case.load.rival_job_ms > 1 => vec![reach / 3],
             Some(Action::Reboot | Action::Restart) => vec![1, reach / 3, reach / 6, reach],
             Some(Action::Cut | Action::Mute | Action::Pause) if is_early => {
                 vec![reach, reach / 2, reach / 4]
@@ -138,22 +154,21 @@ impl<'a> Search<'a> {
     }
 
     /// Runs an aim, and then ends the job and lets a rival arrive where that run shows. Returns the
-    /// run with the worst harm, and whether the fault delayed or ended the job.
+    /// run with the worst harm, and the job of the first run.
     ///
     /// A rival that waits throughout comes up to one poll too late, which matters only if `is_exact`.
-    fn attempt(&mut self, aim: &Aim, size: u64, seed: u64, is_exact: bool) -> (Trial, bool) {
+    fn attempt(&mut self, aim: &Aim, size: u64, seed: u64, is_exact: bool) -> (Trial, Job) {
         let subject = self.space.subject;
         let is_busy = aim.case.load.rival_job_ms > 1;
         let until = if is_busy { Until::Healed } else { Until::WritesLand };
         let mut trial = self.run(aim.sized(size, subject), seed, until);
         let job = trial.job();
-        let is_delayed = job.granted.is_none_or(|it| it > aim.calm.granted + subject.exchange_ms);
-        let has_reacted = is_delayed || job.is_lost();
-        if trial.has_early_signs() || has_reacted {
+        let is_delayed = aim.delays(&job, subject);
+        if trial.has_early_signs() || is_delayed || job.is_lost() {
             self.leads.push(trial.case.clone());
         }
         if aim.case.until_ms.is_none() || trial.harm() == Some(Harm::LostUpdate) || is_busy {
-            return (trial, has_reacted);
+            return (trial, job);
         }
         // The last write that the holder allows itself is the one most likely to be overtaken.
         if let Some((read, lost)) = job.read.zip(job.lost) {
@@ -186,7 +201,7 @@ impl<'a> Search<'a> {
             let arrival = landed.saturating_sub(aim.calm.lead_ms() + 2).max(aim.calm.granted + 1);
             trial = self.run(trial.case.with_load(|it| it.late_ms = Some(arrival)), seed, until);
         }
-        (trial, has_reacted)
+        (trial, job)
     }
 
     /// Finds the smallest size at which an aim does harm, and records it unless other faults are to blame.
