@@ -13,10 +13,10 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 
 /// This many events per node at one instant mean that a node loops without waiting.
-const MAX_EVENTS_PER_NODE_AT_ONCE: u64 = 1_000;
+const MAX_EVENTS_PER_NODE_AT_ONCE: i64 = 1_000;
 
 /// This many events at one instant are always allowed.
-const EVENTS_ALWAYS_ALLOWED: u64 = 10_000;
+const EVENTS_ALWAYS_ALLOWED: i64 = 10_000;
 
 /// The usual number of events between two memory measurements of a small run.
 const CHECK_INTERVAL: u64 = 1 << 14;
@@ -96,7 +96,7 @@ pub(crate) enum EarlyEnd {
     /// The run exceeded this event limit.
     Events(u64),
     /// This many events occurred without time advancing.
-    AtOnce(u64),
+    AtOnce(i64),
     /// The run reached this memory limit, in MiB.
     Memory(u64),
     /// The run was interrupted.
@@ -114,11 +114,13 @@ pub(crate) fn spent_at_start(plan: &Plan, nodes: usize, waiting: usize) -> Optio
 #[derive(Debug)]
 pub(crate) struct Budget {
     max: u64,
-    most_at_once: u64,
+    most_at_once: i64,
     /// In MiB.
     max_memory: u64,
     events: u64,
-    at_once: u64,
+    /// The events of this instant, less those that were pending when it began. A backlog, such as
+    /// that of a connection after a partition, is no loop.
+    at_once: i64,
     /// The event count at which memory is next measured.
     next_look: u64,
     /// Memory is measured early if more than this many messages and timers are pending.
@@ -132,7 +134,7 @@ impl Budget {
     pub(crate) fn new(plan: &Plan, nodes: usize) -> Self {
         Self {
             max: plan.max_events,
-            most_at_once: EVENTS_ALWAYS_ALLOWED.max(MAX_EVENTS_PER_NODE_AT_ONCE * nodes as u64),
+            most_at_once: EVENTS_ALWAYS_ALLOWED.max(MAX_EVENTS_PER_NODE_AT_ONCE * nodes as i64),
             max_memory: plan.max_memory,
             events: 0,
             at_once: 0,
@@ -148,7 +150,7 @@ impl Budget {
     #[inline]
     pub(crate) fn count(&mut self, same_moment: bool, waiting: usize) -> bool {
         self.events += 1;
-        self.at_once = if same_moment { self.at_once + 1 } else { 0 };
+        self.at_once = if same_moment { self.at_once + 1 } else { -(waiting as i64) };
         self.events > self.max
             || self.at_once >= self.most_at_once
             || self.is_measurement_due(waiting)
