@@ -91,3 +91,33 @@ fn a_raft_client_ends_a_session_that_it_gave_up_during_a_release() {
         servers = 3";
     assert_eq!(violations("raft", Guarantee::NeverWasted, text)[0], 0);
 }
+
+/// The holder repeats its write 16,000 times, and all copies arrive at one instant.
+#[test]
+fn a_backlog_after_a_partition_is_not_taken_for_a_loop() {
+    let text = "fencing = 'none'
+        heal_at = '40s'
+        workload = { storage_timeout = '500us', sections = 1 }
+        network.delay = '100us'
+        [[fault]]
+        when = { event = 'checked' }
+        cut = { from = 'subject', to = ['servers', 'storage'], for = '15s' }";
+    assert_eq!(violations("ttl", Guarantee::NoLostUpdate, text), [10, 10, 0]);
+}
+
+/// Hazelcast's client gives its session up during the outage. The new leader has given that session
+/// a whole lease, and the release does not end it.
+#[test]
+fn a_product_that_leaks_after_an_outage_promises_no_waste_only_without_one() {
+    let calm = "heal_at = '60s'\nclients = 1\nworkload = { hold = '20s', sections = 1 }\n";
+    let outage = "[[fault]]
+        when = { event = 'granted', after = '4s' }
+        crash = { target = 'servers', for = '7s' }";
+    let results = [calm.to_owned(), format!("{calm}{outage}")].map(|text| {
+        let scenario = parse(&format!("name = 'some'\n{text}"));
+        let lock = Registry::builtin().build("hazelcast", &scenario).expect("a built-in lock");
+        let is_promised = promised(&*lock, &scenario).contains(&Guarantee::NeverWasted);
+        (is_promised, violations("hazelcast", Guarantee::NeverWasted, &text)[0] > 0)
+    });
+    assert_eq!(results, [(true, false), (false, true)]);
+}

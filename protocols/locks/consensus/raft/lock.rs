@@ -123,7 +123,7 @@ impl Raft {
     }
 
     /// Implements [`Family::settled`]: checks that the settings are consistent.
-    pub(crate) fn settled(self) -> Result<Self, InvalidSetting> {
+    pub(crate) fn settled(mut self) -> Result<Self, InvalidSetting> {
         if usize::from(self.settings.first_leader) > self.servers {
             let why = format!("is not one of the {} servers", self.servers);
             return Err(InvalidSetting::new("first_leader", why));
@@ -135,6 +135,8 @@ impl Raft {
             );
             return Err(InvalidSetting::new("election_timeout", why));
         }
+        // A network that needs slow elections also needs patient clients.
+        self.settings.request_timeout = self.settings.request_timeout.max(election_timeout / 2);
         Ok(self)
     }
 

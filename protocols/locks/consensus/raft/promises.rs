@@ -57,10 +57,12 @@ impl RaftSettings {
             Assumption::DelayAtMost(link),
             Assumption::NoSessionEnded,
         ];
-        let mut promises = vec![within(elections, &[&undisturbed, self.no_outage()].concat())];
-        let session = self.session_time().longest;
-        // A client that backs off can sleep for as long as the outage lasted.
+        // A client that backs off can sleep for three times as long as an election or an outage
+        // lasted, and its next attempt can hang for half a lease.
         let wakes = self.reconnect_backoff.is_none();
+        let start = if wakes { elections } else { elections * 4 + self.lease / 2 };
+        let mut promises = vec![within(start, &[&undisturbed, self.no_outage()].concat())];
+        let session = self.session_time().longest;
         // A release that fails under a live session blocks the lock for good.
         let releases = self.release_timeout.is_none() || self.blocking_queries;
         if wakes && releases && self.reign().is_none_or(|reign| reign >= session + elections / 2) {
@@ -111,6 +113,21 @@ impl RaftSettings {
             true => &[],
             false => &[Assumption::ServersStayUp, Assumption::NoPartition, Assumption::NoLoss],
         }
+    }
+
+    /// Returns the assumptions under which a client keeps its connection, if it would waste the lock
+    /// after an outage: it sleeps before it reconnects, or leaves its session to expire.
+    pub(super) fn stays_connected(&self) -> Vec<Assumption> {
+        if self.reconnect_backoff.or(self.abandons_after()).is_none() && !self.handshakes {
+            return Vec::new();
+        }
+        vec![
+            Assumption::LosslessLinks,
+            Assumption::ServersStayUp,
+            Assumption::ClientPauseAtMost(self.validity() / 10),
+            Assumption::ServerPauseAtMost(self.election_timeout / 5),
+            Assumption::DelayAtMost(self.slowest_link()),
+        ]
     }
 
     /// Returns how quickly a lock changes hands after `recovery`. The release goes to the leader,

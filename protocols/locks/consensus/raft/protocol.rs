@@ -91,13 +91,9 @@ impl Protocol for Raft {
         let settings = &self.settings;
         // A lock delay keeps a lock free on purpose, and a blocking query can sleep through a release.
         let waits_by_design = !settings.lock_delay.is_zero() || settings.blocking_queries;
-        // These clients can own a lock for many round trips before they reach a server again.
-        let reconnects_slowly = settings.reconnect_backoff.is_some()
-            || settings.heartbeat_interval.is_some()
-            || settings.handshakes;
-        match waits_by_design || reconnects_slowly {
+        match waits_by_design {
             true => promises,
-            false => promises.and_never_wasted(&[]),
+            false => promises.and_never_wasted(&settings.stays_connected()),
         }
     }
 

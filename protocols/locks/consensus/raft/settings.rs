@@ -34,7 +34,8 @@ pub struct RaftSettings {
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "365days", "read_by" = "clients"))]
     pub acquire_timeout: Duration,
-    /// Response timeout after which a client tries the next server.
+    /// Response timeout after which a client tries the next server. It is raised to half the
+    /// election timeout.
     #[schemars(skip)]
     pub request_timeout: Duration,
     /// Interval at which a waiting client queries the holder, in case a grant was lost.

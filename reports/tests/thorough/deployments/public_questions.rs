@@ -66,7 +66,7 @@ fn a_client_that_waits_out_a_dead_server_stalls_but_does_not_stop() {
 #[test]
 fn an_election_timeout_must_suit_the_round_trip() {
     let page = Project::new().page(
-        "compare etcd --servers-in a,b,c --rtt 300ms --vary election_timeout=500ms,5s --seeds 1",
+        "compare etcd --servers-in a,b,c --rtt 500ms --vary election_timeout=500ms,5s --seeds 1",
     );
     let is_too_slow = |value| {
         page.contains(&format!("too slow for the timeouts of etcd:election_timeout={value},"))
