@@ -160,7 +160,9 @@ impl Choose {
         let progress = format!("searching {} for the worst timing", many(locks.len(), "lock"));
         note(self.quiet || !is_watched(), &progress);
 
-        let mut choice = Choice::of(&needs, &locks, 1..self.seeds + 1);
+        let has_files = self.json.is_some() || html.is_some() || self.scenarios.is_some();
+        let rank = if self.details || has_files { Choice::of } else { Choice::in_short };
+        let mut choice = rank(&needs, &locks, 1..self.seeds + 1);
         if deployment.has_environment() {
             choice.requirements += &format!(" With {}.", describe(deployment));
         }

@@ -29,6 +29,22 @@ impl Answer {
         answer
     }
 
+    /// Returns the locks that the answer names, or whose results decide its advice.
+    pub(super) fn depends_on<'a>(
+        needs: &Requirements,
+        candidates: &'a [Candidate],
+    ) -> Vec<&'a str> {
+        let recommended = candidates.iter().filter(|it| it.recommended).map(|it| &it.limits);
+        let mut named = Vec::from_iter(recommended);
+        named.dedup_by_key(|limits| &limits.lock);
+        named.truncate(2);
+        if named.is_empty() {
+            named.extend(candidates.first().map(|it| &it.limits));
+            named.extend(safe_with_fencing(needs, candidates));
+        }
+        named.into_iter().map(|limits| limits.lock.as_str()).collect()
+    }
+
     fn recommend(needs: &Requirements, best: &Candidate, second: Option<&Candidate>) -> Self {
         let limits = &best.limits;
         let (condition, reason) = match (limits.fenced, limits.token) {
@@ -71,34 +87,24 @@ impl Answer {
     fn reject(needs: &Requirements, candidates: &[Candidate]) -> Self {
         let first = candidates.first();
         let reason = first.map(|it| ("Reason", format!("{}: {}", it.limits.lock, it.reason)));
-        let with = |token| {
-            let fits = |limits: &&LockLimits| {
-                let is_safe = matches!(limits.with_fencing, Some(Safety::Safe { .. }));
-                limits.token == token
-                    && !limits.fenced
-                    && (is_safe || token == TokenKind::Transaction)
-            };
-            candidates.iter().map(|candidate| &candidate.limits).find(fits)
-        };
         let is_leader = needs.workload == Some(WorkloadKind::Leader);
-        let row_lock = with(TokenKind::Transaction).filter(|_| !is_leader);
-        let (instead, options) = match (row_lock, with(TokenKind::Token)) {
+        let (instead, options) = match safe_with_fencing(needs, candidates) {
             _ if !needs.correctness => {
                 ("Use a lease that is renewed, or one that outlasts the job.", "waste".to_owned())
             }
-            (Some(lock), _) => (
+            Some(lock) if lock.token == TokenKind::Transaction => (
                 "If the data is in your database, lock its row with `SELECT ... FOR UPDATE` and \
                  write in that transaction. Otherwise the storage must check a fencing token.",
                 format!("damage --same-database --have {}", lock.lock),
             ),
-            (None, Some(lock)) => (
+            Some(lock) => (
                 "Make the storage reject reads and writes with a stale fencing token.",
                 format!("damage --fence --have {}", lock.lock),
             ),
-            (None, None) if is_leader => {
+            None if is_leader => {
                 ("Use a lock whose fencing token the storage checks.", "damage --fence".to_owned())
             }
-            (None, None) => (
+            None => (
                 "Use a row lock in the database that has the data, or a lock whose fencing token \
                  the storage checks.",
                 "damage --fence".to_owned(),
@@ -111,6 +117,21 @@ impl Answer {
             command: format!("{} choose --impact {options}{workload}", program::call()),
         }
     }
+}
+
+/// Returns the best lock that a check in the storage would make safe. A row lock needs no new service.
+fn safe_with_fencing<'a>(
+    needs: &Requirements,
+    candidates: &'a [Candidate],
+) -> Option<&'a LockLimits> {
+    let mut unfenced = candidates.iter().map(|it| &it.limits).filter(|limits| !limits.fenced);
+    let row_lock = unfenced.clone().find(|limits| limits.token == TokenKind::Transaction);
+    row_lock.filter(|_| needs.workload != Some(WorkloadKind::Leader)).or_else(|| {
+        unfenced.find(|limits| {
+            limits.token == TokenKind::Token
+                && matches!(limits.with_fencing, Some(Safety::Safe { .. }))
+        })
+    })
 }
 
 /// Returns what a failover loses, if the lock is safe only because the data is in its database.

@@ -62,20 +62,44 @@ pub struct Candidate {
 }
 
 impl Choice {
-    /// Measures these locks, with each trial on all `seeds`, and ranks them.
+    /// Measures these locks, with each search on all `seeds`, and ranks them.
     pub fn of(needs: &Requirements, locks: &[&'static RegisteredLock], seeds: Range<u64>) -> Self {
-        // Products that can only elect a leader imply that workload, unless data is at stake.
-        let is_leader = !needs.correctness && !locks.iter().any(|lock| is_per_operation(lock));
-        let workload = needs.workload.or(is_leader.then_some(WorkloadKind::Leader));
-        let needs = &Requirements { workload, ..needs.clone() };
-        let rank = |entry: &&'static RegisteredLock| {
-            let candidate = Candidate::of(entry, needs, seeds.clone());
-            (candidate.rank(entry, needs), candidate)
-        };
-        let mut ranked: Vec<_> = locks.par_iter().map(rank).collect();
-        ranked.sort_by_key(|(rank, candidate)| (!candidate.recommended, *rank));
+        let needs = &with_implied_workload(needs, locks);
+        let measure = |lock| Ranked::of(lock, needs, seeds.clone(), false);
+        Self::among(needs, locks.par_iter().copied().enumerate().map(measure).collect())
+    }
+
+    /// Like [`of`](Self::of), with the same answer, but omits candidates that it does not depend on.
+    ///
+    /// Pauses alone give the best rank that a lock can have. Its other faults are searched only if
+    /// that rank would put it into the answer.
+    pub fn in_short(
+        needs: &Requirements,
+        locks: &[&'static RegisteredLock],
+        seeds: Range<u64>,
+    ) -> Self {
+        let needs = &with_implied_workload(needs, locks);
+        let measure = |lock, only_pauses| Ranked::of(lock, needs, seeds.clone(), only_pauses);
+        let mut ranked: Vec<_> =
+            locks.par_iter().copied().enumerate().map(|lock| measure(lock, true)).collect();
+        loop {
+            ranked.sort_by_key(|it| it.rank);
+            let candidates = Vec::from_iter(ranked.iter().map(|it| it.candidate.clone()));
+            let named = Answer::depends_on(needs, &candidates);
+            let open = ranked
+                .par_iter_mut()
+                .filter(|it| it.is_estimate && named.contains(&it.candidate.limits.lock.as_str()));
+            if open.map(|it| *it = measure((it.rank.2, it.entry), false)).count() == 0 {
+                ranked.retain(|it| !it.is_estimate);
+                return Self::among(needs, ranked);
+            }
+        }
+    }
+
+    fn among(needs: &Requirements, mut ranked: Vec<Ranked>) -> Self {
+        ranked.sort_by_key(|it| it.rank);
         let mut candidates: Vec<Candidate> = Vec::new();
-        for (_, candidate) in ranked {
+        for Ranked { candidate, .. } in ranked {
             if candidates.iter().all(|known| known.limits.lock != candidate.limits.lock) {
                 candidates.push(candidate);
             }
@@ -99,8 +123,46 @@ impl Choice {
     }
 }
 
+/// Products that can only elect a leader imply that workload, unless data is at stake.
+fn with_implied_workload(needs: &Requirements, locks: &[&RegisteredLock]) -> Requirements {
+    let is_leader = !needs.correctness && !locks.iter().any(|lock| is_per_operation(lock));
+    let workload = needs.workload.or(is_leader.then_some(WorkloadKind::Leader));
+    Requirements { workload, ..needs.clone() }
+}
+
+/// A lock's penalties, the pause that it tolerates, and two numbers that break ties.
+type Merits = ([bool; 5], Reverse<u64>, u64, u64);
+
+/// A candidate with its place.
+struct Ranked {
+    entry: &'static RegisteredLock,
+    candidate: Candidate,
+    /// The better lock sorts first. Equal ones keep the order of the list of locks.
+    rank: (bool, Merits, usize),
+    /// True if only pauses were searched.
+    is_estimate: bool,
+}
+
+impl Ranked {
+    fn of(
+        (index, entry): (usize, &'static RegisteredLock),
+        needs: &Requirements,
+        seeds: Range<u64>,
+        is_estimate: bool,
+    ) -> Self {
+        let candidate = Candidate::of(entry, needs, seeds, is_estimate);
+        let rank = (!candidate.recommended, candidate.rank(entry, needs), index);
+        Self { entry, candidate, rank, is_estimate }
+    }
+}
+
 impl Candidate {
-    fn of(entry: &'static RegisteredLock, needs: &Requirements, seeds: Range<u64>) -> Self {
+    fn of(
+        entry: &'static RegisteredLock,
+        needs: &Requirements,
+        seeds: Range<u64>,
+        only_pauses: bool,
+    ) -> Self {
         let fencing = [
             (needs.checks_tokens, TokenKind::Token),
             (needs.same_database, TokenKind::Transaction),
@@ -115,7 +177,7 @@ impl Candidate {
             replicas: needs.replicas,
             fencing: fencing.map(|(_, kind)| kind).collect(),
             loss: needs.survives.or(has_regions.then_some(Loss::Region)),
-            only_pauses: false,
+            only_pauses,
             seeds,
         };
         let mut limits = measure(&entry.deployed(&deployment), &scope);
@@ -296,7 +358,7 @@ impl Candidate {
     }
 
     /// Returns a key by which the better lock sorts first.
-    fn rank(&self, entry: &RegisteredLock, needs: &Requirements) -> impl Ord + Copy + use<> {
+    fn rank(&self, entry: &RegisteredLock, needs: &Requirements) -> Merits {
         let limits = &self.limits;
         let takeover = limits.takeover_ms.unwrap_or(u64::MAX);
         let tolerated = limits.tolerated_pause_ms().unwrap_or(0);

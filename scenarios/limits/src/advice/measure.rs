@@ -31,7 +31,7 @@ pub(super) struct Scope {
     pub(super) fencing: Vec<TokenKind>,
     /// A loss after which the wait is measured.
     pub(super) loss: Option<Loss>,
-    /// Whether to simulate only pauses and the takeover.
+    /// Whether to simulate only pauses and the takeover. Other faults then count as harmless.
     pub(super) only_pauses: bool,
     pub(super) seeds: Range<u64>,
 }
@@ -121,7 +121,7 @@ pub(super) fn simulate(entry: &RegisteredLock, scope: &Scope) -> LockLimits {
     }
     let read = |found: Searched<'_>| {
         let mut limits = found.pause_limits();
-        if limits.fault_free == FaultOutcome::Safe && !scope.only_pauses {
+        if limits.fault_free == FaultOutcome::Safe {
             found.add_outcomes(scope, &mut limits);
         }
         limits
@@ -198,6 +198,9 @@ pub(super) struct Failover {
 
 impl Failover {
     pub(super) fn of(entry: &RegisteredLock, servers: usize, scope: &Scope) -> Self {
+        if scope.only_pauses {
+            return Self { outlives: None, ..Self::skipped(FaultOutcome::NotApplicable, scope) };
+        }
         let runs_on = entry.description().runs_on;
         let mut hosted = profiles::deployments().iter().filter(|on| on.replicated);
         let can_have_replica =

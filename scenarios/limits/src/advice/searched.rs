@@ -122,7 +122,7 @@ impl Searched<'_> {
 
     /// Returns the outcome of a rollout, if an orchestrator places the holder.
     fn rollout(&self, scope: &Scope) -> Option<FaultOutcome> {
-        self.entry.description().has(ROLLOUT_EVERY).then_some(())?;
+        (self.entry.description().has(ROLLOUT_EVERY) && !scope.only_pauses).then_some(())?;
         let settings = self.entry.preset().map(|it| format!("{it},")).unwrap_or_default();
         let name = format!("{}:{settings}{ROLLOUT_EVERY}=20s", self.entry.description().name);
         let entry = program::locks().entry(&name).ok()?.deployed(self.entry.deployment());
