@@ -100,9 +100,21 @@ impl StoredTrace {
 impl<'a> RepeatableRun<'a> {
     /// Executes a run. `play` must give the same result each time.
     pub fn new(play: impl Fn(Recording<'_>) -> RunOutcome + 'a) -> Self {
-        let mut stored = StoredTrace::default();
-        let outcome =
-            play(Recording::Thinned(Routine::UpTo(MAX_KEPT), &mut |event| stored.push(event)));
+        Self::storing(Extent::Whole, Routine::UpTo(MAX_KEPT), play)
+    }
+
+    /// Like [`new`](Self::new), but stores only the events that a story needs.
+    pub fn for_story(play: impl Fn(Recording<'_>) -> RunOutcome + 'a) -> Self {
+        Self::storing(Extent::WithoutRoutine, Routine::Within(Vec::new()), play)
+    }
+
+    fn storing(
+        extent: Extent,
+        routine: Routine,
+        play: impl Fn(Recording<'_>) -> RunOutcome + 'a,
+    ) -> Self {
+        let mut stored = StoredTrace { extent, ..StoredTrace::default() };
+        let outcome = play(Recording::Thinned(routine, &mut |event| stored.push(event)));
         Self { outcome, stored, play: Box::new(play) }
     }
 

@@ -82,7 +82,7 @@ fn narrate(
     is_short: bool,
 ) -> (String, Vec<Cell>) {
     let lock = entry.build(scenario);
-    let run = RepeatableRun::new(|record| lock.run(scenario, seed, record));
+    let run = RepeatableRun::for_story(|record| lock.run(scenario, seed, record));
     let totals = Totals::examined(lock.as_ref(), scenario, run.outcome().clone());
     let cells = judge(&Expectations::of(lock.as_ref(), scenario), &totals);
     let failed = cells

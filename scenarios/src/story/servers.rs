@@ -143,7 +143,11 @@ impl StoryWriter<'_> {
             let known = self.state.lock(lock);
             let granted = known.unreported_grant.take_if(|(owner, _)| owner == returned);
             known.owner_since.insert(*returned, granted.map_or(at, |(_, since)| since));
-            self.restore_lease(at, node, lock, *returned);
+            // Of several owners, this one may be in the table of a server that took no step.
+            if self.restore_lease(lock, *returned) && owners.len() == 1 {
+                let text = format!("lists {returned} as the owner of {lock} again");
+                self.routine(at, node, returned.client, text);
+            }
         }
         for gone in before.into_iter().filter(|owner| !owners.contains(owner)) {
             let lease = self.state.lease(lock, gone);
@@ -216,16 +220,14 @@ impl StoryWriter<'_> {
     }
 
     /// Undoes the loss of a grant that the servers list again, as after a restart from disk.
-    fn restore_lease(&mut self, at: Time, node: NodeId, lock: LockId, owner: Owner) {
+    /// Returns true if its client still relies on it.
+    fn restore_lease(&mut self, lock: LockId, owner: Owner) -> bool {
         let end = &mut self.state.lease(lock, owner).end;
         if end.take_if(|(_, how)| matches!(how, LeaseEnd::Forgotten)).is_none() {
-            return;
+            return false;
         }
         self.state.lock(lock).lost_by.take_if(|lost_by| *lost_by == owner);
-        if self.state.believes(owner, lock) {
-            let text = format!("lists {owner} as the owner of {lock} again");
-            self.routine(at, node, owner.client, text);
-        }
+        self.state.believes(owner, lock)
     }
 
     /// Names an owner, and distinguishes the process before a restart from the current one.

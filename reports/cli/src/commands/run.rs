@@ -19,8 +19,10 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, value_parser};
 use locklab_comparison::suite::Comparison;
 use locklab_contract::contract::{Fencing, Guarantee};
+use locklab_contract::goal::Goal;
 use locklab_contract::text::parse_duration;
 use locklab_contract::time::Time;
+use locklab_core::spec::Verdict;
 use locklab_formats::exit::Exit;
 use locklab_formats::html;
 use locklab_formats::report::{Report, ReportContext, ReportFailure, ReportVerdict, Seeds};
@@ -34,7 +36,7 @@ use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::story::{self, ALL_TIME, StoryLine};
 use locklab_scenarios::trace;
-use locklab_sim::Recording;
+use locklab_sim::{Recording, RunOutcome};
 use locklab_text::terminal::Terminal;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
@@ -251,9 +253,11 @@ impl Run {
         stop_runs_on_ctrl_c(&stop)?;
         let is_stopped = || stop.load(Ordering::Relaxed);
         let play = |record: Recording<'_>| lock.run(scenario, seed, record);
-        let run = match self.quiet && files.trace.is_none() && files.html.is_none() {
-            true => RepeatableRun::untraced(play),
-            false => RepeatableRun::new(play),
+        let run = match () {
+            () if files.trace.is_some() || files.html.is_some() => RepeatableRun::new(play),
+            () if self.quiet => RepeatableRun::untraced(play),
+            () if self.everything => RepeatableRun::new(play),
+            () => RepeatableRun::for_story(play),
         };
         if let Some(trace) = files.trace.as_ref().filter(|_| !is_stopped()) {
             trace.write_unless(&is_stopped, |mut file| trace::write(&run, within, &mut file));
@@ -263,7 +267,7 @@ impl Run {
             let replay = calls.replay(&scenario.name, pair.name, seed);
             let told = ReportFailure::of(&run, &story, pair.name, &scenario.name, replay);
             let which = format!("seed {seed}");
-            let other = Self::with_other_fence(pair, seed);
+            let other = Self::with_other_fence(pair, run.outcome());
             let beside = other.as_ref().map(|other| match scenario.fencing {
                 Fencing::None => [(UNFENCED, &told), (FENCED, other)],
                 Fencing::Writes | Fencing::ReadsAndWrites => [(FENCED, &told), (UNFENCED, other)],
@@ -302,17 +306,18 @@ impl Run {
         Ok(if is_stopped() { Exit::Stopped } else { exit })
     }
 
-    /// Repeats the run with fencing switched on or off; `None` if the lock issues no tokens.
-    fn with_other_fence(pair: &Pair<'_>, seed: u64) -> Option<ReportFailure> {
+    /// Repeats the run with fencing switched on or off; `None` if that could change nothing.
+    fn with_other_fence(pair: &Pair<'_>, outcome: &RunOutcome) -> Option<ReportFailure> {
         let (protocol, name) = (pair.name, pair.scenario.name.as_str());
         let fencing = match pair.scenario.fencing {
             Fencing::None => Fencing::ReadsAndWrites,
             Fencing::Writes | Fencing::ReadsAndWrites => Fencing::None,
         };
         let other = pair.scenario.clone().fencing(fencing);
-        let has_tokens = pair.lock.semantics().fenced;
-        has_tokens.then(|| {
-            let run = RepeatableRun::new(|record| pair.lock.run(&other, seed, record));
+        let may_differ = outcome.goals.contains(&Goal::StaleRejected)
+            || outcome.verdicts.values().any(Verdict::is_broken);
+        (may_differ && pair.lock.semantics().fenced).then(|| {
+            let run = RepeatableRun::new(|record| pair.lock.run(&other, outcome.seed, record));
             let story = story::excerpt(&run, pair.within.clone());
             ReportFailure::of(&run, &story, protocol, name, String::new())
         })

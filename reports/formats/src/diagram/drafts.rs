@@ -50,14 +50,17 @@ pub(super) struct Lanes(Vec<NodeId>);
 impl Lanes {
     /// Clients, servers, the storage: requests go to the right, answers to the left.
     pub(super) fn of(nodes: &BTreeSet<NodeId>) -> Self {
-        let rank = |node: &NodeId| match node {
-            NodeId::Client(_) => 0,
-            NodeId::Server(_) => 1,
-            NodeId::Storage => 2,
-        };
         let mut lanes: Vec<NodeId> = nodes.iter().copied().collect();
-        lanes.sort_by_key(|node| (rank(node), *node));
+        lanes.sort_by_key(Self::rank);
         Self(lanes)
+    }
+
+    fn rank(node: &NodeId) -> (u8, u32) {
+        match node {
+            NodeId::Client(client) => (0, client.0),
+            NodeId::Server(server) => (1, server.0),
+            NodeId::Storage => (2, 0),
+        }
     }
 
     pub(super) fn names(&self) -> Vec<String> {
@@ -65,8 +68,7 @@ impl Lanes {
     }
 
     fn lane(&self, node: impl Into<NodeId>) -> usize {
-        let node = node.into();
-        self.0.iter().position(|known| *known == node).unwrap_or(0)
+        self.0.binary_search_by_key(&Self::rank(&node.into()), Self::rank).unwrap_or(0)
     }
 
     pub(super) fn arrow(&self, draft: ArrowDraft) -> Arrow {
