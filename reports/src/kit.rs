@@ -1,6 +1,6 @@
 //! Tests a lock on tokio against its real servers, from an ordinary `#[test]`.
 //!
-//! Implement [`Lock`], and name a server in a [`Test`]. The test runs the cases of `locklab test`:
+//! Implement [`Lock`], and give a [`Test`] a server's name or your own [`Cluster`]. It runs the cases of `locklab test`:
 //! it starts the servers and several copies of its own program in virtual time, and injects faults
 //! at their messages. It needs Linux on x86-64 and the server's programs, but not `locklab` itself.
 //!
@@ -42,13 +42,16 @@
 //! ```
 
 mod campaign;
+mod cluster;
 mod failure;
 mod findings;
 mod process;
 
+pub use cluster::{Cluster, Node};
 #[doc(inline)]
 pub use locklab_kits::rust::{Feature, Lock, Request, Result, Settings, serve};
 
+use locklab_real::Recipe;
 use process::Caller;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -62,19 +65,29 @@ const DEFAULT_RUNS: u64 = 200;
 #[derive(Clone, Debug)]
 #[must_use = "a test does nothing until it is run"]
 pub struct Test {
+    /// The name or the path of the servers' configuration, or else the name of the cluster.
     server: String,
+    cluster: Option<Cluster>,
     runs: u64,
     seed: u64,
     adapter_toml: String,
     accepted: BTreeMap<String, String>,
+    required: Vec<String>,
 }
 
 impl Test {
     /// Creates a test on a built-in server configuration, such as `redis-synced`, `redis-five`,
     /// `postgres` or `etcd-three`, or on the configuration at a path.
     pub fn new(server: &str) -> Self {
-        let (adapter_toml, accepted) = Default::default();
-        Self { server: server.to_owned(), runs: DEFAULT_RUNS, seed: 1, adapter_toml, accepted }
+        let (server, (cluster, adapter_toml, accepted, required)) =
+            (server.to_owned(), Default::default());
+        Self { server, cluster, runs: DEFAULT_RUNS, seed: 1, adapter_toml, accepted, required }
+    }
+
+    /// Creates a test on your own servers. Its first cases try their disks, their changes of leader
+    /// and their clocks.
+    pub fn on(cluster: Cluster) -> Self {
+        Self { cluster: Some(cluster), ..Self::new(Recipe::CLUSTER) }
     }
 
     /// Sets the number of cases, which is 200 by default. The test has no limit on its time, so its
@@ -97,6 +110,13 @@ impl Test {
     /// Keeps a known bug from failing [`run`](Self::run). A failure prints its signatures.
     pub fn accept(mut self, signature: &str, reason: &str) -> Self {
         self.accepted.insert(signature.to_owned(), reason.to_owned());
+        self
+    }
+
+    /// Fails the test if a guarantee such as `mutual-exclusion` is violated, even at a limit of the
+    /// design. [`run`](Self::run) also fails if no case exercised it.
+    pub fn require(mut self, guarantee: &str) -> Self {
+        self.required.push(guarantee.to_owned());
         self
     }
 

@@ -43,7 +43,6 @@ pub use comparable::{NotComparable, check_whole};
 pub use evidence::MAX_RUNS;
 pub use findings::{Excuse, Finding};
 pub use gated_measure::{BaselineMeasure, GatedMeasure, Tolerances};
-pub(crate) use test_reports::is_exercised;
 pub use test_reports::{IncompleteTest, TestGate, check_whole_test};
 pub use verdict::GateVerdict;
 

@@ -7,6 +7,8 @@ use super::{Test, Verdict};
 use locklab_real::campaign::{Settings, TestOptions};
 use locklab_real::library_test::{self, TestArtifact};
 use locklab_real::{Adapter, Site, VirtualLibrary, recipe};
+use locklab_sim::names::unknown;
+use locklab_test_report::{GuaranteeName, Unmet};
 use locklab_text::accepted::Accepted;
 use locklab_text::terminal::Terminal;
 use locklab_text::test_report::{self, Outcome};
@@ -18,21 +20,45 @@ use std::time::Duration;
 /// Captured output has no width and no colours.
 pub(super) const PLAIN: Terminal = Terminal { width: 100, colours: false };
 
-fn open(adapter: Adapter, lease: Option<Duration>) -> Result<VirtualLibrary, Failure> {
+fn open(test: &Test, adapter: Adapter, lease: Option<Duration>) -> Result<VirtualLibrary, Failure> {
     VirtualLibrary::check_platform().map_err(|why| {
         Failure::untested(format!(
             "{why}\n  help: on such a machine, mark the test with `#[ignore]`"
         ))
     })?;
-    let recipe = recipe(&adapter.about.servers[0]).map_err(Failure::untested)?;
+    let recipe = match &test.cluster {
+        Some(cluster) => cluster.recipe()?,
+        None => recipe(&adapter.about.servers[0]).map_err(Failure::untested)?,
+    };
     let site = Site::in_shared_process().map_err(Failure::untested)?;
     let warn = |problem: &str| eprintln!("warning: {problem}");
     library_test::open(site, adapter, recipe, lease, warn).map_err(Failure::untested)
 }
 
+fn required(test: &Test) -> Result<Vec<GuaranteeName>, Failure> {
+    let checked = || GuaranteeName::all().filter(|it| it.is_checked_by_test());
+    let names = Vec::from_iter(checked().map(|it| it.to_string()));
+    let named = |name: &String| {
+        let unknown =
+            || Failure::untested(unknown("guarantee", name, names.iter().map(String::as_str)));
+        checked().find(|it| it.to_string() == *name).ok_or_else(unknown)
+    };
+    test.required.iter().map(named).collect()
+}
+
+fn describe(unmet: Unmet<'_>) -> String {
+    let why = match unmet {
+        Unmet::Bug(finding) => format!("the accepted bug `{}` violates one", finding.id()),
+        Unmet::Limit(limit) => format!("`{}` was violated: {}", limit.guarantee, limit.example),
+        Unmet::NotExercised(name) => format!("no case exercised `{name}`"),
+    };
+    format!("A requirement is not met: {}\n", visible_page(&why, false))
+}
+
 pub(super) fn search(test: &Test, caller: &Caller) -> Verdict {
+    let required = required(test)?;
     let accepted = Accepted::new(test.accepted.clone()).map_err(Failure::untested)?;
-    let library = open(caller.adapter(test)?, None)?;
+    let library = open(test, caller.adapter(test)?, None)?;
     let findings = Findings::new(&library, caller, &accepted);
     findings.replay_saved()?;
     // One thread, because the order in which several finish their cases would affect later ones.
@@ -48,8 +74,10 @@ pub(super) fn search(test: &Test, caller: &Caller) -> Verdict {
     let mut report = report.map_err(Failure::untested)?;
     let notes = accepted.apply(&mut report).into_iter().chain(findings.into_notes());
     let text = notes.fold(test_report::text(&report, true, &PLAIN), |all, it| all + &it + "\n");
+    let unmet = String::from_iter(report.unmet(&required).into_iter().map(describe));
     match test_report::outcome(&report) {
-        Outcome::Passed => Ok(text),
+        Outcome::Passed if unmet.is_empty() => Ok(text),
+        Outcome::Passed => Err(Failure::NotPassed { report: text + &unmet }),
         Outcome::Inconclusive if report.suite.done < report.suite.planned => {
             let report = format!("{text}help: raise `Test::runs`, which is {}", test.runs);
             Err(Failure::NotPassed { report })
@@ -59,7 +87,7 @@ pub(super) fn search(test: &Test, caller: &Caller) -> Verdict {
 }
 
 pub(super) fn scenario(test: &Test, caller: &Caller, file: &Path) -> Verdict {
-    let name = visible_path(file);
+    let (name, required) = (visible_path(file), required(test)?);
     let invalid = |why: &dyn Display| Failure::untested(format!("cannot run `{name}`: {why}"));
     let text = locklab_scenarios::input::read_toml(file).map_err(|why| invalid(&why))?;
     let scenario = TestArtifact::from_scenario(&text);
@@ -69,7 +97,7 @@ pub(super) fn scenario(test: &Test, caller: &Caller, file: &Path) -> Verdict {
     adapter.about.options.extend(scenario.options.clone());
     locklab_real::secrets::restore_options(&mut adapter.about.options)
         .map_err(|why| invalid(&why))?;
-    let library = open(adapter, Some(scenario.test_lease()))?;
+    let library = open(test, adapter, Some(scenario.test_lease()))?;
     let run = scenario.run_scenario(&library).map_err(|why| invalid(&why))?;
     let notes = String::from_iter(run.notes.iter().map(|note| format!("{note}\n")));
     let notes = visible_page(&notes, false);
@@ -79,6 +107,11 @@ pub(super) fn scenario(test: &Test, caller: &Caller, file: &Path) -> Verdict {
         return Err(Failure::NotPassed { report });
     }
     let story = test_report::story(&run.story, &PLAIN);
+    if let Some(rule) = run.excused.iter().find(|rule| required.iter().any(|it| it.covers(**rule)))
+    {
+        let report = format!("{story}\n{notes}A requirement is not met: `{rule}` was violated.");
+        return Err(Failure::NotPassed { report });
+    }
     match run.is_exercised {
         true => Ok(format!("{story}\n{notes}`{name}` shows no bug.")),
         false => Err(Failure::NotPassed {

@@ -82,7 +82,9 @@ mod wall_clock;
 
 pub use adapter::{Adapter, AdapterFile};
 pub use error::ConfigError;
-pub use recipe::{ClientTarget, Durability, FailoverCommand, ProcessRecipe, Recipe, ServerCheck};
+pub use recipe::{
+    ClientTarget, Durability, FailoverCommand, NodeCommand, ProcessRecipe, Recipe, ServerCheck,
+};
 pub use results::RealResults;
 pub use scaled::scaled;
 pub use scenario_run::{FENCED, RealOptions, RealRun, UNFENCED, name_of};

@@ -40,6 +40,7 @@ mod follow_up;
 mod history;
 mod names;
 mod neighbours;
+mod own_servers;
 mod pairs;
 mod plan;
 mod preparation;

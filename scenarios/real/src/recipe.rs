@@ -25,7 +25,10 @@
 //! - `{2.port}`, `{2.host}`, `{2.dir}`: the port, address and directory of the second process
 //! - `{link.2}`: a port that forwards to the second process, subject to the faults of that link
 
+mod cluster;
 mod file;
+
+pub use cluster::NodeCommand;
 
 use super::commands::first_line;
 use super::server_version;
@@ -95,6 +98,8 @@ pub(crate) struct KeepsLocks {
     pub(crate) restart: bool,
     /// Another server becomes the leader.
     pub(crate) failover: bool,
+    /// A server's wall clock jumps. See [`Recipe::keeps_time`] for the default.
+    pub(crate) clock_jump: Option<bool>,
 }
 
 /// Where clients are sent.
@@ -155,6 +160,9 @@ pub struct ProcessRecipe {
     pub prepared_alike: bool,
     /// The command that is the process.
     pub start: Vec<String>,
+    /// Further variables of its commands in virtual time.
+    #[serde(skip)]
+    pub(crate) environment: BTreeMap<String, String>,
     /// The check that it is ready.
     pub ready: ServerCheck,
     /// The check that it leads; left out where the first process always does.
@@ -257,6 +265,25 @@ impl Recipe {
     /// Whether locks and tokens outlive every restart and failover that these servers can have.
     pub(crate) fn is_durable(&self) -> bool {
         self.keeps_locks.restart && (self.keeps_locks.failover || !self.fails_over())
+    }
+
+    /// Whether locks outlive a jump of a server's wall clock. As a state machine does, a cluster
+    /// of three or more promises that by default.
+    pub(crate) fn keeps_time(&self) -> bool {
+        self.keeps_locks.clock_jump.unwrap_or(self.keeps_locks.failover && self.each().count() >= 3)
+    }
+
+    /// Whether these are the user's own servers, with a promise that a test can put on trial.
+    pub(crate) fn is_on_trial(&self) -> bool {
+        recipe_text(&self.called).is_err()
+            && (self.keeps_locks.restart || self.keeps_locks.failover)
+    }
+
+    /// Whether only the traffic between its servers shows which one leads.
+    pub(crate) fn elects_silently(&self) -> bool {
+        self.keeps_locks.failover
+            && self.each().count() > 1
+            && self.each().all(|it| it.leads.is_none())
     }
 
     /// The reason why it cannot be used here: the first program that is not installed. A package

@@ -5,6 +5,7 @@
 //! handled by the same host as in wall-clock runs; this module is its environment on top of
 //! [`locklab_virtual_time`].
 
+mod callers;
 mod checks;
 mod cluster;
 mod environment;

@@ -4,6 +4,7 @@ mod accepted;
 mod finding;
 mod guarantee_name;
 mod harm;
+mod requirements;
 mod rule;
 mod signatures;
 mod upgrade;
@@ -13,6 +14,7 @@ pub use accepted::Acceptance;
 pub use finding::{StoryLine, StoryLineKind, TestFinding, Variant};
 pub use guarantee_name::GuaranteeName;
 pub use harm::{Consequence, Harm};
+pub use requirements::Unmet;
 pub use rule::Rule;
 pub use signatures::{
     AFTER_EXPIRY, AFTER_RELEASE, BRIEF_OVERLAP, FAULT_KINDS, Pattern, Signature, WITHOUT_RELEASE,

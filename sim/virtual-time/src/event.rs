@@ -124,3 +124,14 @@ impl fmt::Display for ExitStatus {
         }
     }
 }
+
+/// What a node has done with its disk since the first [`sync_disk`](crate::World::sync_disk).
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct DiskActivity {
+    /// The syncs and synchronous writes.
+    pub syncs: u64,
+    /// The files that it has renamed, removed or shortened, as a compaction does.
+    pub rewrites: u64,
+    /// The writes that a power loss has taken back.
+    pub lost_writes: u64,
+}

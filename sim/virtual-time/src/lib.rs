@@ -43,7 +43,9 @@ use unsupported as platform;
 pub use config::Recipients;
 pub use config::{Command, Config, GUEST_ROOT, JOURNALS};
 pub use error::Error;
-pub use event::{ConnectionId, Delivery, Event, ExitStatus, NodeId, ProcessId, RequestId};
+pub use event::{
+    ConnectionId, Delivery, DiskActivity, Event, ExitStatus, NodeId, ProcessId, RequestId,
+};
 pub use locklab_contract::time::Time;
 pub use locklab_sim::clock::Clocks;
 pub use network::{Network, Packet, PacketKind};

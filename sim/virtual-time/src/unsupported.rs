@@ -3,7 +3,8 @@
 #![cfg_attr(supported, allow(dead_code, unreachable_pub, reason = "compiled only for its test"))]
 
 use crate::{
-    Call, Clocks, Command, Config, Error, Event, Network, NodeId, ProcessId, RequestId, Time,
+    Call, Clocks, Command, Config, DiskActivity, Error, Event, Network, NodeId, ProcessId,
+    RequestId, Time,
 };
 use std::convert::Infallible;
 use std::env::consts::{ARCH, OS};
@@ -57,6 +58,7 @@ impl World {
         fn sync_disk(&mut Self, NodeId);
         fn stall_disk(&mut Self, NodeId, bool);
         fn stalled_calls(&Self, NodeId) -> u64;
+        fn disk_activity(&Self, NodeId) -> DiskActivity;
         fn wipe_disk(&mut Self, NodeId) -> Result<(), Error>;
         fn missing_features(&Self, ProcessId) -> &[String];
         fn spawn_with_files(&mut Self, NodeId, NodeId, &Command) -> Result<ProcessId, Error>;

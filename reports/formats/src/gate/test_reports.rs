@@ -1,7 +1,7 @@
 //! The gate for `locklab test`. Its baseline is an earlier report of the same library.
 
 use super::change::{BaselineChange, ChangeReason, REQUIRED};
-use locklab_test_report::{GuaranteeName, Pattern, Rule, TestFinding, TestReport};
+use locklab_test_report::{GuaranteeName, Pattern, TestFinding, TestReport, Unmet};
 use locklab_text::terminal::many;
 use locklab_text::visible::visible_record;
 
@@ -119,34 +119,17 @@ fn violation(report: &TestReport, finding: &TestFinding, was: &str) -> BaselineC
         .replayed(Some(finding.replay.clone()).filter(|command| !command.is_empty()))
 }
 
-pub(crate) fn is_exercised(report: &TestReport, guarantee: Rule) -> bool {
-    report.guarantees.iter().any(|row| row.guarantee == guarantee && row.exercised_runs > 0)
-        || report.findings.iter().any(|finding| finding.violates(guarantee))
-}
-
 fn unmet_requirements(report: &TestReport, required: &[GuaranteeName]) -> Vec<BaselineChange> {
-    let is_required = |rule| required.iter().any(|name| name.covers(rule));
-    let guarantees =
-        || report.guarantees.iter().map(|row| row.guarantee).filter(|it| is_required(*it));
-    let findings = report.findings.iter();
-    let findings = findings.filter(|finding| {
-        is_required(finding.guarantee) || guarantees().any(|it| finding.violates(it))
-    });
-    let mut unmet: Vec<_> = findings.map(|finding| violation(report, finding, REQUIRED)).collect();
-    let limits = report.design_limits.iter().filter(|it| report.reason_for(&it.name()).is_none());
-    for limit in limits.filter(|limit| is_required(limit.guarantee)) {
-        let note = format!("the design assumes that {}: {}", limit.assumption, limit.example);
-        let change = change(report, &limit.guarantee, ChangeReason::Breaks);
-        unmet.push(change.between(REQUIRED, "violated").noted(note));
-    }
-    for name in required {
-        let mut parts = report.guarantees.iter().filter(|row| name.covers(row.guarantee));
-        if !parts.any(|row| is_exercised(report, row.guarantee)) {
-            let change = change(report, name, ChangeReason::NotExercised);
-            unmet.push(change.between(REQUIRED, "not exercised"));
+    let as_change = |unmet| match unmet {
+        Unmet::Bug(finding) => violation(report, finding, REQUIRED),
+        Unmet::Limit(limit) => change(report, &limit.guarantee, ChangeReason::Breaks)
+            .between(REQUIRED, "violated")
+            .noted(format!("the design assumes that {}: {}", limit.assumption, limit.example)),
+        Unmet::NotExercised(name) => {
+            change(report, &name, ChangeReason::NotExercised).between(REQUIRED, "not exercised")
         }
-    }
-    unmet
+    };
+    report.unmet(required).into_iter().map(as_change).collect()
 }
 
 fn changes(baseline: &TestReport, report: &TestReport) -> Vec<BaselineChange> {
@@ -168,7 +151,7 @@ fn changes(baseline: &TestReport, report: &TestReport) -> Vec<BaselineChange> {
         let name = row.name();
         let covers = |it: &TestReport| match baseline.is_of_application() {
             true => it.has_checked(&name),
-            false => is_exercised(it, row.guarantee),
+            false => it.has_exercised(row.guarantee),
         };
         if covers(baseline) && !covers(report) {
             let change = change(report, &name, ChangeReason::NotExercised);
@@ -181,7 +164,7 @@ fn changes(baseline: &TestReport, report: &TestReport) -> Vec<BaselineChange> {
     }
     let is_retested = |old: &&TestFinding| match &old.invariant {
         Some(name) => report.has_checked(name),
-        None => is_exercised(report, old.guarantee),
+        None => report.has_exercised(old.guarantee),
     };
     for old in baseline.findings.iter().filter(is_retested) {
         let shares = |new: &TestFinding| {

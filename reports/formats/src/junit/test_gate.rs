@@ -2,7 +2,7 @@
 
 use super::gate::failure;
 use super::xml;
-use crate::gate::{TestGate, is_exercised};
+use crate::gate::TestGate;
 use quick_junit::{TestCase, TestCaseStatus, TestSuite};
 
 /// Renders the verdict with exactly one failure for each regression. Known bugs are skipped cases.
@@ -28,7 +28,7 @@ pub fn test_gate_junit(gate: &TestGate) -> String {
         let is_listed = report.findings.iter().any(|finding| finding.violates(guarantee))
             || gate.regressions().iter().any(|change| change.what.as_ref() == Some(&name));
         if !is_listed {
-            add(name, (!is_exercised(report, guarantee)).then(|| "not exercised".to_owned()));
+            add(name, (!report.has_exercised(guarantee)).then(|| "not exercised".to_owned()));
         }
     }
     let mut all = quick_junit::Report::new("locklab gate");

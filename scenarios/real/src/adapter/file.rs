@@ -130,7 +130,8 @@ impl AdapterFile {
                 .map_err(|why| InvalidValue::new(format!("{lock:?}"), why))?;
         }
         let mut names = Vec::new();
-        for called in &mut self.servers {
+        // A Rust test supplies its own cluster.
+        for called in self.servers.iter_mut().filter(|it| *it != crate::Recipe::CLUSTER) {
             let (written, beside) = (format!("{called:?}"), directory.join(&*called));
             if recipe_text(called).is_err() && beside.is_file() {
                 *called = beside.components().collect::<PathBuf>().display().to_string();

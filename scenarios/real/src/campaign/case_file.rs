@@ -28,8 +28,10 @@ pub enum CaseFileError {
     NotTables { key: String },
     #[error("`{name}` must be a table, such as `{name} = {{}}`")]
     FaultWithoutTable { name: String },
-    #[error("`{name}` is not a fault with these keys; most take `{}`, or none", keys.join("`, or `"))]
-    UnknownFault { name: String, keys: Vec<String> },
+    #[error("`{name}` is not a fault with these keys; its forms are {}", forms.join(", "))]
+    WrongKeys { name: String, forms: Vec<String> },
+    #[error("`{name}` is not a fault with these keys; most take `for`, or none")]
+    UnknownFault { name: String },
     #[error("it needs {keys}, and one kind of fault, such as `pause = {{ for = \"3s\" }}`")]
     IncompleteFault { keys: &'static str },
     #[error("`{key}` is {name}, but must be one of: {}", nodes.join(", "))]
@@ -167,14 +169,10 @@ pub(crate) fn read_action(fault: Table, scale: Scale) -> Result<Value, CaseFileE
     let spelling = ACTIONS.iter().find(|it| it.1 == name && is_spelled(it.2, it.3));
     let usual: [&[&str]; 2] = [&[], &["for"]];
     let usual = usual.into_iter().find(|keys| is_spelled(keys, None)).map(|keys| (&*name, keys));
-    let wrong = || {
-        let spellings = ACTIONS.iter().filter(|it| it.1 == name).map(|it| it.2.join("` and `"));
-        let keys = spellings.chain(["for".to_owned()]).collect();
-        CaseFileError::UnknownFault { name: name.clone(), keys }
-    };
+    let wrong = || wrong_keys(&name);
     let (action, keys) = spelling.map(|it| (it.0, it.2)).or(usual).ok_or_else(wrong)?;
     let values = keys.iter().map(|&key| match (key, &settings[key]) {
-        ("target", target) => Ok(server(target).map_or_else(|| target.clone(), |it| json!(it))),
+        ("target", target) => server(target),
         ("percent" | "links", value) => Ok(value.clone()),
         (_, duration) => scale.read(key, duration),
     });
@@ -187,8 +185,34 @@ pub(crate) fn read_action(fault: Table, scale: Scale) -> Result<Value, CaseFileE
     Ok(action)
 }
 
-/// The position of `server N` or `sN`.
-fn server(target: &Value) -> Option<u64> {
-    let number = target.as_str()?.strip_prefix('s')?.trim_start_matches("erver ");
-    number.parse::<u64>().ok()?.checked_sub(1)
+/// Lists the keys that a fault takes: those in [`ACTIONS`], and those of its usual form.
+fn wrong_keys(name: &str) -> CaseFileError {
+    let is_action = |value| serde_json::from_value::<Action>(value).is_ok();
+    let is_usual = ACTIONS.iter().all(|it| it.0 != name);
+    let usual = [(json!(name), Vec::new()), (json!({ name: 1 }), vec!["for"])];
+    let usual = usual.into_iter().filter(|(value, _)| is_usual && is_action(value.clone()));
+    let others = ACTIONS.iter().filter(|it| it.1 == name);
+    let others = others.map(|it| Vec::from_iter(it.2.iter().copied().chain(it.3)));
+    let forms = usual.map(|(_, keys)| keys).chain(others);
+    let (name, forms) =
+        (name.to_owned(), Vec::from_iter(forms.map(|it| format!("`{{{}}}`", it.join(", ")))));
+    match forms.is_empty() {
+        true => CaseFileError::UnknownFault { name },
+        false => CaseFileError::WrongKeys { name, forms },
+    }
+}
+
+/// A role, or the position of `server N` or `sN`.
+fn server(target: &Value) -> Result<Value, CaseFileError> {
+    let text = target.as_str().unwrap_or_default();
+    let number = text.strip_prefix('s').map(|it| it.trim_start_matches("erver "));
+    match number.and_then(|it| it.parse::<u64>().ok()?.checked_sub(1)) {
+        Some(position) => Ok(json!(position)),
+        None if ["leader", "follower"].contains(&text) => Ok(target.clone()),
+        None => Err(CaseFileError::UnknownNode {
+            key: "target",
+            name: target.clone(),
+            nodes: ["leader", "follower", "server N"].map(str::to_owned).into(),
+        }),
+    }
 }

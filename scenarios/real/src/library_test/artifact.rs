@@ -67,6 +67,12 @@ pub struct Replay {
     pub is_exercised: bool,
     /// How the run relates to the recorded one, and the limits of the design that it has reached.
     pub notes: Vec<String>,
+    /// The guarantees that the run violated where a limit of the design excuses it.
+    pub excused: Vec<Rule>,
+}
+
+fn excused(run: &Run) -> Vec<Rule> {
+    run.verdict.violations.iter().filter(|it| it.excuse.is_some()).map(|it| it.property).collect()
 }
 
 fn hash(run: &Run) -> String {
@@ -248,7 +254,7 @@ impl TestArtifact {
         let story =
             bug.or(limit).map_or_else(|| story(&run, run.history.end), |it| story_of(&run, it));
         let finding = bug.map(|bug| signed(&runner, &run, bug));
-        Ok(Replay { finding, story, is_exercised, notes })
+        Ok(Replay { finding, story, is_exercised, notes, excused: excused(&run) })
     }
 
     /// A variant has a signature of its own, so accepting the recorded case says nothing about it.
@@ -376,7 +382,7 @@ impl TestArtifact {
         let story = bug.map_or_else(|| story(&run, run.history.end), |it| story_of(&run, it));
         let (finding, is_exercised) =
             (bug.map(|it| runner.finding(&run, it)), is_confirmed && injected >= planned);
-        Ok(Replay { finding, story, is_exercised, notes })
+        Ok(Replay { finding, story, is_exercised, notes, excused: excused(&run) })
     }
 
     /// Shrinks the case with at most this many runs. Returns `None` if it no longer shows a bug.

@@ -97,6 +97,10 @@ pub(super) fn run(
     case: &Case,
 ) -> Result<History, RealError> {
     environment.start_run();
+    let rewrites = environment.rewrites();
+    if case.control.shows_servers {
+        environment.show_servers();
+    }
     let (client, life) =
         if case.start == Start::Cold { (Client::Down, 0) } else { (Client::Running, 1) };
     let names = (0..profile.servers + profile.clients()).map(|slot| profile.node_name(slot));
@@ -123,6 +127,8 @@ pub(super) fn run(
             repeats_releases: case.control.remedy == Some(Remedy::RepeatRelease),
             start_delay: profile.start_delay,
             failover: profile.failover.unwrap_or_default(),
+            keeps_time: profile.keeps_time,
+            has_own_servers: profile.has_own_servers,
             ..History::default()
         },
         // Lower ids were used for warming up.
@@ -145,7 +151,9 @@ pub(super) fn run(
     driver.history.effective_faults += driver.effective_faults();
     driver.history.rejectable = driver.environment.rejectable_requests();
     driver.history.abandoned = driver.abandoned_connections();
-    let Driver { environment, history, .. } = driver;
+    let Driver { environment, mut history, .. } = driver;
+    history.rewrites = environment.rewrites() - rewrites;
+    history.servers.disks = environment.take_disk_events();
     let (end, hash, steps) = (environment.now(), environment.trace_hash(), environment.steps());
     Ok(History { end, hash, steps, traffic: environment.take_traffic(), ..history })
 }
@@ -289,13 +297,21 @@ impl Driver<'_> {
             TraceEvent::Fired { node: NodeId::Client(client), timer } => {
                 Entry::Stderr(client.index(), timer.trim_start_matches(STDERR_PREFIX).to_owned())
             }
+            TraceEvent::Fired { node: NodeId::Server(server), timer } => {
+                let line = timer.trim_start_matches(STDERR_PREFIX).to_owned();
+                return self.history.servers.lines.push((at, server.index(), line));
+            }
             TraceEvent::Delivered { from, to, message, sent } => {
+                let text = message.trim_matches('`').to_owned();
                 let (client, server, is_request) = match (from, to) {
                     (NodeId::Client(client), NodeId::Server(server)) => (client, server, true),
                     (NodeId::Server(server), NodeId::Client(client)) => (client, server, false),
+                    (NodeId::Server(from), NodeId::Server(to)) => {
+                        let ends = [from.index(), to.index()];
+                        return self.history.servers.messages.push((at, ends, text));
+                    }
                     _ => return,
                 };
-                let text = message.trim_matches('`').to_owned();
                 let (client, server) = (client.index(), server.index());
                 let message = Message { client, server, is_request, sent, text };
                 self.count(&message);

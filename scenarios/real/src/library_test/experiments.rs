@@ -32,6 +32,8 @@ pub(super) struct Control {
     /// A session that was the last to fail. It is repeated after the epilogue until it succeeds.
     pub(super) retries: Option<usize>,
     pub(super) remedy: Option<Remedy>,
+    /// Whether the history also gets the servers' side, which changes nothing else.
+    pub(super) shows_servers: bool,
 }
 
 /// What must free a lock that stays taken, if its excuse is true.

@@ -18,7 +18,7 @@ const PROBES: [u64; 3] = [4, 16, 64];
 /// The most that a failover takes of the lease of a failover case.
 pub(super) const FAILOVER: Ticks = LEASE / 5;
 
-/// Crashes the leader, for longer each time, and returns how long its replacement took.
+/// Crashes the leader, for longer each time, and returns how long it took to replace.
 pub(super) fn measure(
     runner: &mut Runner<'_>,
     lease: Duration,
@@ -35,7 +35,10 @@ pub(super) fn measure(
             Ok(run) => run.history,
         };
         if let Some(elected) = history.elections.first() {
-            return Ok(Some(elected.since(Time::ZERO)));
+            // The failover has not ended until a client is served again.
+            let outage = Time::ZERO + Duration::from_secs(seconds);
+            let served = history.records[0].granted().map_or(outage, |at| at.min(outage));
+            return Ok(Some(served.max(*elected).since(Time::ZERO)));
         }
     }
     Ok(None)

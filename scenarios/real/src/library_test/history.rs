@@ -7,6 +7,7 @@ pub(super) use experiments::{Aftermath, Suspect};
 
 use super::case::{Action, LEASE, Phase, Ticks};
 use crate::virtual_time::rejections::RequestKey;
+use crate::virtual_time::scripted::DiskEvent;
 use locklab_contract::stable_hash::StableHasher;
 use locklab_contract::time::Time;
 use locklab_driver::environment::Transmission;
@@ -42,6 +43,14 @@ pub(super) struct History {
     pub(super) failover: Duration,
     /// How long the lock may refuse grants after a server starts, besides the usual recovery.
     pub(super) start_delay: Duration,
+    /// True if they promise not to depend on their wall clocks.
+    pub(super) keeps_time: bool,
+    /// True if they are the user's own.
+    pub(super) has_own_servers: bool,
+    /// The number of files that they have replaced, removed or shortened.
+    pub(super) rewrites: u64,
+    /// What they did among themselves, if the run was asked for it.
+    pub(super) servers: ServerSide,
     /// When servers that started with the run must grant locks.
     pub(super) opened: Time,
     /// Whether TCP kept its backoff after a partition.
@@ -61,6 +70,16 @@ pub(super) struct History {
     pub(super) hash: u64,
     /// A deterministic measure of the work that the run cost.
     pub(super) steps: u64,
+}
+
+/// What no client sees of a run.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ServerSide {
+    /// Each line of a log, with its server.
+    pub(super) lines: Vec<(Time, usize, String)>,
+    /// Each message between servers when it arrives, with its sender and its receiver.
+    pub(super) messages: Vec<(Time, [usize; 2], String)>,
+    pub(super) disks: Vec<DiskEvent>,
 }
 
 /// The failure of an adapter process.

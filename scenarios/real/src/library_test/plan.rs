@@ -9,7 +9,9 @@ use super::races::Races;
 use super::runner::{Runner, Subject};
 use super::search::{Search, Twist};
 use super::workload::{Library, Purpose};
-use super::{adapter_checks, boundaries, deadlines, enumeration, failover, follow_up, suite};
+use super::{
+    adapter_checks, boundaries, deadlines, enumeration, failover, follow_up, own_servers, suite,
+};
 use crate::Adapter;
 use crate::adapter::Lack;
 use crate::campaign::budget::Budget;
@@ -118,7 +120,8 @@ fn plan<'a>(
     }
     let (baselines, profile) = (baselines(runner, &mut standard)?, runner.profile.clone());
     // They follow the cheapest cases, so that even a short test has a failover.
-    standard.splice(3..3, failover::cases(&profile, lease));
+    let of_servers = [own_servers::cases(runner, report)?, failover::cases(&profile, lease)];
+    standard.splice(3..3, of_servers.concat());
     let mut jobs = Vec::from_iter(standard.into_iter().map(|case| Source::Standard.job(case)));
     let steps = boundaries::steps(&baselines);
     let claim = step_claim(&["crash", "reset", "pause"], "client", steps.len());

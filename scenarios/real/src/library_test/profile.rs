@@ -51,6 +51,10 @@ pub(super) struct Profile {
     pub(super) failover: Option<Duration>,
     /// What the servers promise.
     pub(super) keeps_locks: KeepsLocks,
+    /// True if they also promise to keep locks when their wall clocks jump.
+    pub(super) keeps_time: bool,
+    /// True if they are the user's own, so that a bug may well be theirs.
+    pub(super) has_own_servers: bool,
     /// True if their configuration has a `flush` command.
     pub(super) can_flush: bool,
     /// True if it has a `maintenance` command.

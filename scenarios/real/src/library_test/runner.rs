@@ -82,7 +82,8 @@ impl<'a> Subject<'a> {
                 Ok((warm_up(environment, &setup, 0)?, environment.features(0), &it.recipe))
             })?,
         };
-        let (servers, elects) = (recipe.each().count(), recipe.each().any(|it| it.leads.is_some()));
+        let elects = recipe.each().any(|it| it.leads.is_some())
+            || recipe.elects_silently() && matches!(self, Self::Virtual(_));
 
         let adapter = self.adapter();
         let selected = adapter.about.options.get(ENTRY_POINT).and_then(|it| it.as_str());
@@ -103,9 +104,11 @@ impl<'a> Subject<'a> {
             lease,
             description,
             features,
-            servers,
+            servers: recipe.each().count(),
             elects,
             keeps_locks: recipe.keeps_locks,
+            keeps_time: recipe.keeps_time(),
+            has_own_servers: recipe.is_on_trial(),
             can_flush: recipe.each().any(|it| it.flush.is_some()),
             can_maintain: recipe.maintenance.is_some(),
             ..Profile::default()

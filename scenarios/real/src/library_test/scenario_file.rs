@@ -216,6 +216,16 @@ pause = { for = "2400ms" }
     fn a_mistake_is_named_with_its_place() {
         for (right, wrong, expected) in [
             ("pause =", "nap =", "session 1: fault 1: `nap` is not a fault"),
+            (
+                "pause =",
+                "flush =",
+                "session 1: fault 1: `flush` is not a fault with these keys; its forms are `{target}`",
+            ),
+            (
+                "{ for",
+                "{ target = 'servers', for",
+                "session 1: fault 1: `target` is \"servers\", but must be one of: leader,",
+            ),
             ("\"2400ms\"", "2400", "session 1: fault 1: `for` must be a duration"),
             ("reply = 2", "reply = 0", "session 1: fault 1: `reply` counts from 1"),
             ("client = 1", "client = 0", "session 1: `client` counts from 1"),

@@ -37,6 +37,8 @@ enum Condition {
     ColdStart,
     SharedObject,
     ShortLease,
+    /// What made the user's own servers lose a lock or a token.
+    Servers(&'static str),
 }
 
 /// The rule that a run violated, and the conditions under which it did.
@@ -57,6 +59,18 @@ pub(super) struct Signature {
     /// For a stall that a new attempt ends, what had freed the lock. The flaw is then in how the
     /// library waits for that, whichever fault led to it.
     overslept: Option<Freed>,
+}
+
+/// Different faults of a server expose different parts of its code.
+fn server_trigger(action: Action) -> Option<&'static str> {
+    Some(match action {
+        Action::RestartServer(..) => "after-server-crash",
+        Action::PowerOffServer(..) => "after-power-loss",
+        Action::JumpServerClock(..) => "after-clock-jump",
+        Action::PauseServer(..) | Action::StallDisk(..) => "after-server-stall",
+        Action::IsolateServer(..) | Action::PartitionServer(..) => "after-server-partition",
+        _ => return None,
+    })
 }
 
 fn site<'a>(history: &'a History, fault: &Disturbance) -> Option<&'a Message> {
@@ -149,6 +163,10 @@ impl Signature {
             (run.case.has_short_lease(), Condition::ShortLease),
         ];
         let others = others.into_iter().filter_map(|(holds, condition)| holds.then_some(condition));
+        let is_of_servers = run.history.has_own_servers
+            && matches!(violation.harm, Some(Harm::TwoHolders | Harm::TokenOrder));
+        let triggers = faults.clone().filter(|_| is_of_servers);
+        let triggers = triggers.filter_map(|it| server_trigger(it.action).map(Condition::Servers));
         let sites = faults.filter(|_| !is_foreign);
         let sites = sites.filter_map(|fault| Some((fault, site(&run.history, fault)?)));
         let commands = sites.clone().filter_map(|(fault, request)| {
@@ -163,7 +181,7 @@ impl Signature {
             overslept: oversleeps.then_some(freed),
             traits,
             kinds,
-            conditions: phases.chain(others).collect(),
+            conditions: phases.chain(others).chain(triggers).collect(),
             commands: commands.collect(),
             sites: sites.map(|(fault, request)| (fault.phase, request.shape())).collect(),
         }
@@ -195,6 +213,7 @@ impl Signature {
                 }
                 Condition::ColdStart => parts.push("cold start".to_owned()),
                 Condition::SharedObject => parts.push("shared object".to_owned()),
+                Condition::Servers(trigger) => parts.push(trigger.replace('-', " ")),
                 _ => {}
             }
         }
@@ -218,6 +237,7 @@ impl Signature {
             Some(Condition::FaultIn(_)) => "in-hold",
             Some(Condition::ColdStart) => "at-start",
             Some(Condition::SharedObject) => "when-shared",
+            Some(Condition::Servers(trigger)) => trigger,
             _ => "again",
         }
     }

@@ -1,6 +1,6 @@
 //! The simpler variants of a case.
 
-use super::case::{Case, LEASE, Session, Start};
+use super::case::{Action, Case, LEASE, Session, Start};
 use super::names::with_one_name;
 use locklab_driver::line_protocol::v2::Mode;
 use std::time::Duration;
@@ -38,6 +38,13 @@ pub(super) fn simplifications(case: &Case, lease: Duration) -> Vec<Case> {
         add(&|it| _ = it.sessions[index].faults.remove(fault));
     }
     (0..count).rev().for_each(|index| add(&|it| _ = it.sessions.remove(index)));
+    add(&|it| {
+        for fault in it.sessions.iter_mut().flat_map(|session| &mut session.faults) {
+            if let Action::PowerOffServer(server, ticks) = fault.action {
+                fault.action = Action::RestartServer(server, ticks);
+            }
+        }
+    });
     add(&|it| (it.seed, it.jitter) = (1, false));
     add(&|it| it.backoff = false);
     add(&|it| it.shared = false);

@@ -3,7 +3,7 @@
 //! Reporting them costs system calls, which would change a run and its hash. So the case is run once
 //! more with a kit that reports them, and they are copied to the like requests of the original run.
 
-use super::history::{CallKind, History};
+use super::history::{CallKind, History, ServerSide};
 use super::runner::{Run, Runner};
 use super::story::pattern;
 use locklab_driver::environment::Transmission;
@@ -27,7 +27,8 @@ fn keys(history: &History, request: &Transmission) -> [(u64, Option<&'static str
     [&request.text, command].map(|text| (pattern(text), pending))
 }
 
-/// A copy of a run whose requests have their source lines, where those are certain.
+/// A copy of a run whose requests have their source lines, where those are certain. If the servers
+/// are the user's own, it also has their side.
 pub(super) fn with_sources(runner: &Runner<'_>, run: &Run) -> Run {
     let mut history = run.history.clone();
     let other = runner.run_with_option(&run.case, &RUNTIMES, OPTION).unwrap_or_default();
@@ -43,7 +44,18 @@ pub(super) fn with_sources(runner: &Runner<'_>, run: &Run) -> Run {
         let stacks = keys(&run.history, request).iter().find_map(|key| known.get(key));
         request.source = stacks.and_then(common_frames);
     }
+    if history.has_own_servers {
+        history.servers = server_side(runner, run).unwrap_or_default();
+    }
     Run { case: run.case.clone(), history, verdict: run.verdict.clone() }
+}
+
+/// Repeats a run to see what its servers did among themselves.
+fn server_side(runner: &Runner<'_>, run: &Run) -> Option<ServerSide> {
+    let mut case = run.case.clone();
+    case.control.shows_servers = true;
+    let history = runner.execute(case).ok()?.history;
+    (history.hash == run.history.hash).then_some(history.servers)
 }
 
 /// The innermost frames that all of these stacks share.

@@ -4,6 +4,7 @@
 //! left out is counted in a remark. A story that is still long is told with less detail.
 
 mod exchanges;
+mod servers;
 mod stderr;
 #[cfg(test)]
 mod tests;
@@ -75,6 +76,7 @@ fn told(run: &Run, until: Time, detail: Detail, decisive: Option<&Message>) -> V
     steps.extend(events(log));
     let exchanges = exchanges::steps(history, &steps, until, detail, decisive);
     steps.extend(exchanges.into_iter().chain(stderr::steps(history, log)));
+    steps.extend(servers::steps(history, until));
     steps.sort_by_key(|step| (step.at, step.rank));
     lines(steps)
 }

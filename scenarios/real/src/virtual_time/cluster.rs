@@ -3,6 +3,7 @@
 //! Nothing here blocks, because a server may restart in the middle of a run. The cluster advances
 //! when it is given an event or polled.
 
+use super::callers::Callers;
 use super::checks::{Answer, Check, Checks, Purpose};
 use super::engine_error;
 use super::failover::Failover;
@@ -74,6 +75,8 @@ pub(super) struct Cluster {
     checks: Checks,
     /// One for each recipe that has a `leads` check. In others, the first server always leads.
     failover: Vec<Failover>,
+    /// Known only in runs that report their traffic.
+    pub(super) callers: Callers,
     /// The latest `setup` command.
     setup: Option<Setup>,
 }
@@ -93,6 +96,7 @@ impl Cluster {
         Self {
             servers: vec![server; layout.servers.len()],
             failover: layout.groups.iter().filter_map(failover).collect(),
+            callers: Callers::new(layout.servers.len()),
             layout,
             checks: Checks::new(operator),
             setup: None,

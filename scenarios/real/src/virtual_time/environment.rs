@@ -11,6 +11,7 @@ use super::engine_error;
 use super::layout::Layout;
 use super::network::ScenarioNetwork;
 use super::output::{Log, Tracer};
+use super::scripted::DiskEvent;
 use crate::adapter_process::{HeardLines, LineDecoder, request_line, with_install_hint};
 use locklab_contract::id::ServerId;
 use locklab_contract::time::Time;
@@ -23,7 +24,7 @@ use locklab_sim::aim::NodeSet;
 use locklab_sim::fault::{DiskLoss, ResetEnds};
 use locklab_sim::links::LinkRule;
 use locklab_sim::outcome::{TraceEntry, TraceEvent};
-use locklab_virtual_time::{ExitStatus, NodeId, ProcessId, World};
+use locklab_virtual_time::{DiskActivity, ExitStatus, NodeId, ProcessId, World};
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
@@ -40,7 +41,7 @@ const MAX_STEPS_PER_SECOND: u64 = 100_000;
 pub(super) struct VirtualEnvironment {
     pub(super) world: World,
     pub(super) network: ScenarioNetwork,
-    layout: Arc<Layout>,
+    pub(super) layout: Arc<Layout>,
     pub(super) cluster: Cluster,
     adapters: Vec<AdapterGuest>,
     pub(super) tracer: Tracer,
@@ -55,6 +56,9 @@ pub(super) struct VirtualEnvironment {
     pub(super) has_backoff: bool,
     /// By slot: the fault that stalls its disk, and the stalled calls that were already reported.
     stalls: BTreeMap<usize, (usize, u64)>,
+    /// What each server had done with its disk at the last look. It is empty unless a story needs it.
+    pub(super) disks: Vec<DiskActivity>,
+    pub(super) disk_events: Vec<DiskEvent>,
     /// An error of a method that cannot return one. The next wait does.
     deferred_error: Option<RealError>,
 }
@@ -120,14 +124,16 @@ impl Environment for VirtualEnvironment {
     fn wait(&mut self, deadline: Time, notices: &mut Vec<Notice>) -> Result<(), RealError> {
         self.check_limits()?;
         let deadline = self.origin + deadline.since(Time::ZERO);
-        let mut of_cluster = Vec::new();
+        let (mut of_cluster, elected) = (Vec::new(), self.cluster.elected());
         let waited = loop {
             let reaction = self.network.traps.iter().map(|trap| trap.reaction).min();
             let limit = reaction.map_or(deadline, |it| deadline.min(self.world.now() + it));
             let stepped = self.step(limit, &mut of_cluster);
             of_cluster.extend(self.network.sprung.drain(..).map(Notice::Caught));
+            let has_news = !of_cluster.is_empty()
+                || self.tracer.only_clients && self.cluster.elected() != elected;
             match stepped {
-                Ok(false) if of_cluster.is_empty() && self.world.now() < deadline => {}
+                Ok(false) if !has_news && self.world.now() < deadline => {}
                 result => break result.map(drop),
             }
         };
@@ -221,6 +227,7 @@ impl Environment for VirtualEnvironment {
 
     fn power_off(&mut self, slot: usize) {
         self.world.power_off(NodeId(slot));
+        self.trace_disks();
         self.kill(slot);
     }
 
@@ -255,7 +262,10 @@ impl Environment for VirtualEnvironment {
     }
 
     fn leaders(&self) -> Vec<ServerId> {
-        self.cluster.leaders()
+        match self.tracer.only_clients && self.layout.recipe.elects_silently() {
+            true => Vec::from_iter(self.cluster.callers.leader().map(ServerId::at)),
+            false => self.cluster.leaders(),
+        }
     }
 
     fn put_rule(&mut self, rule: LinkRule) {

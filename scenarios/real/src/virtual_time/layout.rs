@@ -163,6 +163,7 @@ impl Layout {
         let mut command = command(&words?, self.directory(slot));
         let path = search_path(&self.servers[slot].path);
         command.env.insert("PATH".to_owned(), path.to_string_lossy().into_owned());
+        command.env.extend(self.servers[slot].environment.clone());
         command.user = self.owner(slot)?;
         Ok(command)
     }

@@ -130,6 +130,8 @@ pub(super) struct Tracer {
     is_enabled: bool,
     /// True if the logs of servers, and the traffic between them, are omitted.
     pub(super) only_clients: bool,
+    /// True if they are traced all the same, for a story.
+    pub(super) shows_servers: bool,
     /// The events since the last [`take`](Self::take), with the world's time.
     events: Vec<(Time, TraceEvent)>,
     traced: usize,
@@ -145,6 +147,7 @@ impl Tracer {
             sources: BTreeMap::new(),
             is_enabled,
             only_clients: false,
+            shows_servers: false,
             events: Vec::new(),
             traced: 0,
         }
@@ -240,7 +243,9 @@ impl Tracer {
     }
 
     fn omits(&self, nodes: &[NodeId]) -> bool {
-        self.only_clients && !nodes.iter().any(|node| matches!(node, NodeId::Client(_)))
+        self.only_clients
+            && !self.shows_servers
+            && !nodes.iter().any(|node| matches!(node, NodeId::Client(_)))
     }
 
     pub(super) fn take(&mut self) -> Vec<(Time, TraceEvent)> {

@@ -9,7 +9,7 @@ use locklab_driver::RealError;
 use locklab_driver::environment::Environment;
 use locklab_sim::Plan;
 use locklab_sim::network::{Delay, Network};
-use locklab_virtual_time::{Config, NodeId};
+use locklab_virtual_time::{Config, DiskActivity, NodeId};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -75,6 +75,23 @@ impl Conditions {
     }
 }
 
+/// Something that happened to a server's disk.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct DiskEvent {
+    pub(crate) at: Time,
+    pub(crate) server: usize,
+    pub(crate) kind: DiskEventKind,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum DiskEventKind {
+    Sync,
+    /// A file is replaced, removed or shortened.
+    Rewrite,
+    /// A power loss takes back this many writes.
+    Loss(u64),
+}
+
 /// An environment for scripted cases. Only virtual time can have a request rejected.
 pub(crate) trait ScriptedEnvironment: Environment {
     /// Replaces the traps whose ids begin with this number.
@@ -90,9 +107,41 @@ pub(crate) trait ScriptedEnvironment: Environment {
     fn abandoned_connections(&self, _slot: usize, _peer: usize) -> Vec<(u64, Time)> {
         Vec::new()
     }
+
+    /// The number of files that the servers have replaced, removed or shortened.
+    fn rewrites(&self) -> u64 {
+        0
+    }
+
+    /// From now on, also traces the servers' logs and their messages to each other, and follows their disks.
+    fn show_servers(&mut self) {}
+
+    /// Takes what has happened to their disks since then.
+    fn take_disk_events(&mut self) -> Vec<DiskEvent> {
+        Vec::new()
+    }
+}
+
+impl VirtualEnvironment {
+    fn disk_activities(&self) -> impl Iterator<Item = DiskActivity> {
+        (0..self.layout.servers.len()).map(|slot| self.world.disk_activity(NodeId(slot)))
+    }
 }
 
 impl ScriptedEnvironment for VirtualEnvironment {
+    fn rewrites(&self) -> u64 {
+        self.disk_activities().map(|it| it.rewrites).sum()
+    }
+
+    fn show_servers(&mut self) {
+        self.disks = self.disk_activities().collect();
+        self.tracer.shows_servers = true;
+    }
+
+    fn take_disk_events(&mut self) -> Vec<DiskEvent> {
+        std::mem::take(&mut self.disk_events)
+    }
+
     fn set_rejections(&mut self, session: usize, traps: Vec<RejectionTrap>) {
         self.tracer.rejections.traps.retain(|it| it.id.0 != session);
         self.tracer.rejections.traps.extend(traps);

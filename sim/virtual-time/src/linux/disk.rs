@@ -6,7 +6,7 @@
 use super::mapped::MappedFile;
 use super::overlay::keep_owner;
 use super::timer::SECOND;
-use crate::Time;
+use crate::{DiskActivity, Time};
 use locklab_sim::rng::SimRng;
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::{self, File, Metadata};
@@ -63,6 +63,7 @@ pub(super) struct Disk {
     pub(super) is_stalled: bool,
     /// How many calls have had to wait for it.
     pub(super) stalled_calls: u64,
+    pub(super) activity: DiskActivity,
     unsynced: VecDeque<(Time, Change)>,
     files: BTreeMap<Inode, Rc<File>>,
     /// In the order of mapping, because the order of inodes differs between worlds.
@@ -147,6 +148,8 @@ impl Disk {
     }
 
     pub(super) fn named(&mut self, now: Time, naming: Naming) {
+        self.activity.rewrites +=
+            u64::from(self.is_watched && !matches!(naming, Naming::Created(_)));
         self.removed_files += naming.open_files();
         if self.removed_files > MAX_FILES {
             self.retain(|_, change| matches!(change, Change::Data { .. }));
@@ -171,12 +174,14 @@ impl Disk {
     }
 
     pub(super) fn sync(&mut self, synced: Inode) {
+        self.activity.syncs += u64::from(self.is_watched);
         self.accept_mapped_writes(|inode| inode == synced);
         self.retain(|_, change| matches!(change, Change::Data { inode, .. } if *inode != synced));
     }
 
     /// Makes a part of a file durable, and its size.
     pub(super) fn sync_range(&mut self, now: Time, synced: Inode, range: Range<u64>) {
+        self.activity.syncs += u64::from(self.is_watched);
         self.examine(now, |inode| inode == synced);
         let Some(Ok(status)) = self.files.get(&synced).map(|file| file.metadata()) else { return };
         for (_, change) in &mut self.unsynced {
@@ -244,6 +249,7 @@ impl Disk {
         // A removed file is restored from its data, so that comes first.
         for (_, change) in lost.iter().rev() {
             if let Change::Data { inode, size, offset, bytes } = change {
+                self.activity.lost_writes += 1;
                 let file = &self.files[inode];
                 let modified = file.metadata()?.modified()?;
                 file.set_len(*size)?;

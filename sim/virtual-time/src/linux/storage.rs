@@ -4,7 +4,7 @@ use super::abi::{SPECIAL_NAMES, WRITES_REAL_FILES};
 use super::channel::Channel;
 use super::overlay::{Layer, MAX_LINKS, Overlay};
 use super::world::World;
-use crate::{Error, NodeId};
+use crate::{DiskActivity, Error, NodeId};
 use std::ffi::OsStr;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -129,6 +129,11 @@ impl World {
     /// How many calls have had to wait for a node's stalled disk.
     pub fn stalled_calls(&self, node: NodeId) -> u64 {
         self.kernel.nodes[node.0].disk.stalled_calls
+    }
+
+    /// What a node has done with its disk.
+    pub fn disk_activity(&self, node: NodeId) -> DiskActivity {
+        self.kernel.nodes[node.0].disk.activity
     }
 
     /// Removes the files that only this node sees. It must have no processes.

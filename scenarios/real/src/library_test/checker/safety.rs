@@ -2,6 +2,7 @@
 
 use super::holds::Hold;
 use super::{Checker, REACTION, Verdict, Violation};
+use crate::library_test::case::Action;
 use crate::library_test::history::{CallKind, Outcome};
 use locklab_driver::declaration::LockClass;
 use locklab_driver::line_protocol::ReleaseOutcome;
@@ -40,8 +41,10 @@ impl<'a> Checker<'a> {
             return Some(violation.excused_by(excuse));
         }
         let faults = self.faults(victim, at);
+        let mut others =
+            faults.iter().filter(|it| !matches!(it.action, Action::JumpServerClock(..)));
         let is_renewal_hit = self.profile.class() == LockClass::RenewedLease
-            && faults.iter().any(|fault| !self.was_served(victim, fault, at));
+            && others.any(|fault| !self.was_served(victim, fault, at));
         if let Some(cause) = self.blame_servers(victim, at).filter(|_| !is_renewal_hit) {
             violation.cause = Some(cause);
         } else if let Some((suspect, call)) = self.foreign_call(victim, at) {

@@ -52,6 +52,7 @@ impl<'a> Checker<'a> {
         let repaired = if is_cluster { self.history.recovered(fault) } else { fault.from };
         let (assumption, until) = match fault.action {
             Action::Flush(_) => (Assumption::NoOperator, fault.to + self.history.ticks(BRIEF)),
+            Action::JumpServerClock(..) if self.profile.keeps_time => return None,
             Action::JumpServerClock(..) => (Assumption::ServerClocks, fault.to),
             action if !action.stops_server() => {
                 fails_over.then_some((Assumption::LeaderStaysReachable, repaired))?
@@ -120,9 +121,14 @@ impl<'a> Checker<'a> {
     /// Blames the servers if only they had faults, across which they promise to keep locks.
     pub(super) fn blame_servers(&self, hold: &Hold<'a>, at: Time) -> Option<Rule> {
         let faults = Vec::from_iter(self.history.unrecovered(hold.asked, at));
+        let tries_them = |it: &&Disturbance| {
+            it.action.stops_server()
+                || matches!(it.action, Action::JumpServerClock(..))
+                || self.may_cause_election(it)
+        };
         (!self.profile.has_quorum
             && faults.iter().all(|it| it.client().is_none() && self.data_loss(it).is_none())
-            && faults.iter().any(|it| it.action.stops_server() || self.may_cause_election(it)))
+            && faults.iter().any(tries_them))
         .then_some(Rule::ServersKeepLocks)
     }
 }

@@ -20,6 +20,7 @@ impl History {
         let outage = fault.to.since(fault.from);
         let backoff = if outage > self.lease * 3 { outage } else { Duration::ZERO };
         let lasting = match fault.action {
+            Action::JumpServerClock(..) if self.keeps_time => Duration::ZERO,
             // A step back postpones every deadline that the node has taken from its wall clock.
             Action::JumpClock(by @ ..0)
             | Action::JumpServerClock(_, by @ ..0)

@@ -1,11 +1,12 @@
 //! Runs the world, and passes its events to the tracer, the adapters and the cluster.
 
 use super::VirtualEnvironment;
+use crate::virtual_time::scripted::{DiskEvent, DiskEventKind};
 use crate::virtual_time::{engine_error, rejections};
 use locklab_contract::time::Time;
 use locklab_driver::RealError;
 use locklab_driver::environment::Notice;
-use locklab_virtual_time::Event;
+use locklab_virtual_time::{Delivery, Event, NodeId};
 
 impl VirtualEnvironment {
     /// Runs the world until one event or the cluster's next deadline, at most until `deadline`.
@@ -21,11 +22,12 @@ impl VirtualEnvironment {
             match self.world.run_until(limit, &mut self.network).map_err(engine_error)? {
                 // Only traced runs see these, so they must not change when anything else happens.
                 Some(Event::Delivered(delivery)) => {
+                    self.trace_disks();
                     let sent = self.run_time(delivery.sent);
                     if let Some(edit) = self.tracer.delivery(self.world.now(), &delivery, sent) {
                         rejections::apply(&mut self.world, &delivery, &edit);
                     }
-                    if self.tracer.is_batch_full() {
+                    if self.shows_new_leader(&delivery) || self.tracer.is_batch_full() {
                         return Ok(true);
                     }
                 }
@@ -42,6 +44,37 @@ impl VirtualEnvironment {
         };
         self.cluster.poll(&mut self.world, notices)?;
         Ok(has_output)
+    }
+
+    /// Returns true if a scripted case must learn of a new leader. A scenario must not, because its
+    /// traced and untraced runs would then differ.
+    fn shows_new_leader(&mut self, delivery: &Delivery) -> bool {
+        let (recipe, now) = (&self.layout.recipe, self.world.now());
+        let ends = (delivery.from.0, delivery.to.0);
+        let is_new = self.cluster.callers.observe(ends, delivery.sent, now)
+            && self.tracer.only_clients
+            && recipe.is_on_trial();
+        if is_new {
+            self.cluster.expect_leader_change(now);
+        }
+        is_new
+    }
+
+    /// Notes what the servers have done with their disks, if a story is to show that.
+    pub(super) fn trace_disks(&mut self) {
+        let now = self.run_time(self.world.now());
+        for (server, known) in self.disks.iter_mut().enumerate() {
+            let new = self.world.disk_activity(NodeId(server));
+            let old = std::mem::replace(known, new);
+            let lost = new.lost_writes - old.lost_writes;
+            let kinds = [
+                (new.syncs > old.syncs).then_some(DiskEventKind::Sync),
+                (new.rewrites > old.rewrites).then_some(DiskEventKind::Rewrite),
+                (lost > 0).then_some(DiskEventKind::Loss(lost)),
+            ];
+            let event = |kind| DiskEvent { at: now, server, kind };
+            self.disk_events.extend(kinds.into_iter().flatten().map(event));
+        }
     }
 
     /// Returns true if the event is output for the host.

@@ -145,6 +145,8 @@ impl VirtualEnvironment {
             traced_leaders: Vec::new(),
             has_backoff: false,
             stalls: BTreeMap::new(),
+            disks: Vec::new(),
+            disk_events: Vec::new(),
             deferred_error: None,
         }
     }
@@ -154,7 +156,8 @@ impl VirtualEnvironment {
         let (layout, deadline) = (Arc::clone(&self.layout), Time::ZERO + START_TIMEOUT);
         for (slot, server) in layout.servers.iter().enumerate() {
             self.cluster.start(&mut self.world, slot)?;
-            if server.together && layout.servers.get(slot + 1).is_some_and(|it| it == server) {
+            let next = layout.servers.get(slot + 1);
+            if server.together && next.is_some_and(|it| it.together && it.name == server.name) {
                 continue;
             }
             while let Some(unready) = self.cluster.first_unready(slot) {

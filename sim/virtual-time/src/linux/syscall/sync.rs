@@ -16,6 +16,7 @@ impl Turn<'_> {
         Some(match number {
             SYS_fsync | SYS_fdatasync => self.sync_file(),
             SYS_sync | SYS_syncfs => self.await_disk().map(|()| {
+                self.disk().activity.syncs += 1;
                 self.disk().sync_all();
                 0
             }),
@@ -103,6 +104,7 @@ impl Turn<'_> {
 
     pub(super) fn before_truncation(&mut self, place: &Place, size: u64) {
         if let Some(status) = self.disk().is_watched.then(|| self.status_of(place)).flatten() {
+            self.disk().activity.rewrites += u64::from(size < status.len());
             self.save(Some(place), (status.dev(), status.ino()), size, status.len());
         }
     }

@@ -406,3 +406,13 @@ fn a_silent_death_excuses_no_lock_that_the_client_was_not_using() {
     let records = vec![dead, waiter(1, 200, 12_000)];
     assert!(bug_of(records, &[fault(100, Action::PowerOff)], &connection).is_some());
 }
+
+#[test]
+fn a_jump_of_a_servers_clock_excuses_two_holders_only_if_the_servers_do_not_keep_time() {
+    let overlap = vec![holder(0, 0, 0, 700), holder(1, 300, 500, 600)];
+    let history = history(overlap, &[fault(20, Action::JumpServerClock(Server::Leader, 5000))]);
+    let cluster = Profile { servers: 3, ..renewed_lease() };
+    assert_eq!(cause(&history, &cluster), None);
+    let cluster = Profile { keeps_time: true, ..cluster };
+    assert_eq!(cause(&history, &cluster), Some(Rule::ServersKeepLocks));
+}
