@@ -1,6 +1,6 @@
 //! What a user sees when a test fails. Each test runs an ignored one as a process, in its own package directory.
 
-use locklab::kit::{Feature, Lock, Request, Result, Settings, Test};
+use locklab::kit::{Cluster, Feature, Lock, Request, Result, Settings, Test};
 use redis_lease::{Client, Guard};
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -63,6 +63,24 @@ async fn two_scenarios() {
     Test::new("redis-synced").run_scenario::<Lease<true>>("outage.toml");
 }
 
+#[test]
+#[ignore = "another test runs it"]
+fn own_server() {
+    let options = std::env::var("OPTIONS").unwrap();
+    let redis = Cluster::new("redis-server", 1)
+        .args(|node| ["--port".to_owned(), node.address.port().to_string()])
+        .args(|_| ["--appendonly", "yes"].into_iter().chain(options.split(' ')));
+    Test::on(redis).runs(6).run::<Lease<false>>();
+}
+
+#[test]
+#[ignore = "another test runs it"]
+fn required() {
+    let (test, guarantee) = (Test::new("redis-synced"), std::env::var("REQUIRE").unwrap());
+    test.clone().run_scenario::<Lease<false>>("pause.toml");
+    test.require(&guarantee).run_scenario::<Lease<false>>("pause.toml");
+}
+
 /// Runs a test that must fail, and returns its output.
 fn failure(name: &str, package: &Path, variables: &[(&str, &str)]) -> String {
     let mut test = Command::new(std::env::current_exe().unwrap());
@@ -118,4 +136,27 @@ fn a_test_that_cannot_run_fails_with_the_cause() {
         assert_has(&failure("search", package.path(), &[variable]), &["was not tested", cause]);
     }
     assert_has(&failure("two_scenarios", package.path(), &[]), &["cannot run `outage.toml`"]);
+}
+
+#[test]
+fn the_first_cases_try_the_disk_of_the_users_own_server() {
+    let package = tempfile::tempdir().unwrap();
+    let run = |options| failure("own_server", package.path(), &[("OPTIONS", options)]);
+    let uncompacted = "compaction was not tested";
+    // Six runs are too few to pass.
+    let correct = run("--appendfsync always --auto-aof-rewrite-min-size 1kb");
+    assert_has(&correct, &["is inconclusive: only 6 of"]);
+    assert!(!correct.contains(uncompacted), "{correct}");
+    let story = ["BUG ", "that it had not synced", "log: ", "after power loss", uncompacted];
+    assert_has(&run("--appendfsync no"), &story);
+}
+
+#[test]
+fn a_required_guarantee_fails_at_a_limit_of_the_design() {
+    let package = tempfile::tempdir().unwrap();
+    std::fs::write(package.path().join("pause.toml"), OUTAGE.replace("cut =", "pause =")).unwrap();
+    let run = |guarantee| failure("required", package.path(), &[("REQUIRE", guarantee)]);
+    let unmet = "A requirement is not met: `mutual-exclusion`";
+    assert_has(&run("mutual-exclusion"), &["`pause.toml` shows no bug", unmet]);
+    assert_has(&run("mutual-exlcusion"), &["was not tested", "`mutual-exclusion`"]);
 }

@@ -8,7 +8,7 @@ mod random;
 
 use crate::program::{locklab, locklab_in, stderr, stdout};
 use locklab_formats::report::Report;
-use locklab_limits::advice::{FaultOutcome, LimitTable, Safety};
+use locklab_limits::advice::{Choice, FaultOutcome, LimitTable, Requirements, Safety};
 use locklab_scenarios::scenario::Overrides;
 use locklab_text::terminal::Terminal;
 use serde_json::Value;
@@ -246,4 +246,17 @@ fn the_comparison_shows_products_at_their_defaults_and_algorithms_at_equal_lease
         assert_eq!(page.matches(&format!(">{}<title>", limits.lock)).count(), 2, "{}", limits.lock);
     }
     assert!(!page.contains("class=\"banner good\""));
+}
+
+#[test]
+fn the_short_answer_of_choose_is_that_of_the_whole_ranking() {
+    let names = ["redis", "redisson", "sqlserver", "kazoo", "rfencedlock", "dynamodb"];
+    let locks = names.map(|name| locklab_scenarios::program::locks().entry(name).unwrap());
+    let usual = Requirements::default();
+    for (correctness, checks_tokens) in [(true, false), (true, true), (false, false)] {
+        let needs = Requirements { correctness, checks_tokens, ..usual.clone() };
+        let short = Choice::in_short(&needs, &locks, 1..2);
+        assert_eq!(short.answer, Choice::of(&needs, &locks, 1..2).answer);
+        assert!(short.candidates.len() < locks.len());
+    }
 }
