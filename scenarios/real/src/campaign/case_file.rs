@@ -168,7 +168,8 @@ pub(crate) fn read_action(fault: Table, scale: Scale) -> Result<Value, CaseFileE
     };
     let spelling = ACTIONS.iter().find(|it| it.1 == name && is_spelled(it.2, it.3));
     let usual: [&[&str]; 2] = [&[], &["for"]];
-    let usual = usual.into_iter().find(|keys| is_spelled(keys, None)).map(|keys| (&*name, keys));
+    let usual = usual.into_iter().find(|keys| has_usual_form(&name) && is_spelled(keys, None));
+    let usual = usual.map(|keys| (&*name, keys));
     let wrong = || wrong_keys(&name);
     let (action, keys) = spelling.map(|it| (it.0, it.2)).or(usual).ok_or_else(wrong)?;
     let values = keys.iter().map(|&key| match (key, &settings[key]) {
@@ -185,12 +186,16 @@ pub(crate) fn read_action(fault: Table, scale: Scale) -> Result<Value, CaseFileE
     Ok(action)
 }
 
+fn has_usual_form(name: &str) -> bool {
+    ACTIONS.iter().all(|it| it.0 != name)
+}
+
 /// Lists the keys that a fault takes: those in [`ACTIONS`], and those of its usual form.
 fn wrong_keys(name: &str) -> CaseFileError {
     let is_action = |value| serde_json::from_value::<Action>(value).is_ok();
-    let is_usual = ACTIONS.iter().all(|it| it.0 != name);
     let usual = [(json!(name), Vec::new()), (json!({ name: 1 }), vec!["for"])];
-    let usual = usual.into_iter().filter(|(value, _)| is_usual && is_action(value.clone()));
+    let usual =
+        usual.into_iter().filter(|(value, _)| has_usual_form(name) && is_action(value.clone()));
     let others = ACTIONS.iter().filter(|it| it.1 == name);
     let others = others.map(|it| Vec::from_iter(it.2.iter().copied().chain(it.3)));
     let forms = usual.map(|(_, keys)| keys).chain(others);
