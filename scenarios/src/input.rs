@@ -2,35 +2,17 @@
 //!
 //! Text is UTF-8, unless a byte order mark declares UTF-16. No other encoding is guessed.
 
-use encoding_rs::{DecoderResult, UTF_8};
+mod encoded;
+
+pub use encoded::{Decoded, Encoded, MalformedText};
+
 use std::fs::File;
-use std::io::{self, ErrorKind, Read};
+use std::io::{self, Cursor, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 use toml::de::DeTable;
 
 /// The default size limit.
 pub const MAX_INPUT_BYTES: u64 = 1 << 27;
-
-/// The character that the decoder puts in place of a malformed byte sequence.
-const REPLACEMENT: &str = "\u{fffd}";
-
-/// Letters that take as many bytes as [`REPLACEMENT`], so that no offset changes.
-const LETTERS: &str = "xxx";
-
-/// A byte that is not text, at a place where it matters.
-#[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[error("line {line}, column {column} is not {encoding} text; save the file as UTF-8")]
-pub struct MalformedText {
-    line: usize,
-    column: usize,
-    encoding: &'static str,
-}
-
-impl From<MalformedText> for io::Error {
-    fn from(error: MalformedText) -> Self {
-        Self::new(ErrorKind::InvalidData, error)
-    }
-}
 
 /// Reads a file in which every character matters, such as JSON.
 ///
@@ -66,88 +48,35 @@ pub fn read_with<T: PartialEq>(path: &Path, content: impl Fn(&str) -> T) -> io::
 /// If the file cannot be read or is too large.
 pub fn read_bytes(path: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
     let file = File::open(path)?;
-    match file.metadata()?.len() <= max_bytes {
-        true => read_stream(file, max_bytes),
-        false => Err(too_large(max_bytes)),
-    }
-}
-
-/// Like [`read_bytes`], for a device or a pipe, which has no size and may never end.
-///
-/// # Errors
-///
-/// If the stream cannot be read or is too long.
-pub fn read_stream(stream: impl Read, max_bytes: u64) -> io::Result<Vec<u8>> {
+    check_size(file.metadata()?.len(), max_bytes)?;
+    // A device or a pipe has no size, and may never end.
     let mut bytes = Vec::new();
-    stream.take(max_bytes + 1).read_to_end(&mut bytes)?;
-    if bytes.len() as u64 <= max_bytes { Ok(bytes) } else { Err(too_large(max_bytes)) }
+    file.take(max_bytes + 1).read_to_end(&mut bytes)?;
+    check_size(bytes.len() as u64, max_bytes).map(|()| bytes)
 }
 
-fn too_large(max_bytes: u64) -> io::Error {
-    io::Error::new(ErrorKind::FileTooLarge, format!("it is larger than {} MiB", max_bytes >> 20))
-}
-
-/// Decodes text, and accepts malformed bytes only where its reader ignores them.
-///
-/// `content` returns what the format's reader takes from a text. A malformed byte is harmless if
-/// letters in its place give the same content. Otherwise it is in a name or a value, where its
-/// replacement could merge two names. `content` is called only if there are such bytes.
+/// Checks the length of a file.
 ///
 /// # Errors
 ///
-/// The first malformed byte that changes the content, or a NUL in the first line.
+/// If it is too large.
+pub fn check_size(length: u64, max_bytes: u64) -> io::Result<()> {
+    let why = || format!("it is larger than {} MiB", max_bytes >> 20);
+    if length <= max_bytes { Ok(()) } else { Err(io::Error::new(ErrorKind::FileTooLarge, why())) }
+}
+
+/// Decodes text, and accepts malformed bytes only where they do not change its `content`.
+///
+/// # Errors
+///
+/// As [`Encoded::check`].
 pub fn decode<T: PartialEq>(
     bytes: &[u8],
     content: impl Fn(&str) -> T,
 ) -> Result<String, MalformedText> {
-    let (text, encoding, is_malformed) = UTF_8.decode(bytes);
-    let error_at = |offset: usize| MalformedText {
-        line: 1 + text[..offset].matches('\n').count(),
-        column: 1 + text[..offset].chars().rev().take_while(|it| *it != '\n').count(),
-        encoding: encoding.name(),
-    };
-    // UTF-16 without a mark is often valid UTF-8. A log that was truncated while it was open begins
-    // with NULs, and is still text.
-    let start = text.trim_start_matches('\0');
-    if let Some(offset) = start.lines().next().and_then(|line| line.find('\0')) {
-        return Err(error_at(text.len() - start.len() + offset));
-    }
-    if is_malformed {
-        let offsets = malformed_offsets(bytes);
-        let with_letters_from = |first: usize| {
-            let mut changed = text.to_string();
-            for offset in &offsets[first..] {
-                changed.replace_range(*offset..offset + REPLACEMENT.len(), LETTERS);
-            }
-            content(&changed)
-        };
-        let expected = with_letters_from(0);
-        if content(&text) != expected {
-            let firsts = Vec::from_iter(1..offsets.len());
-            let harmless = firsts.partition_point(|first| with_letters_from(*first) == expected);
-            return Err(error_at(offsets[harmless]));
-        }
-    }
-    Ok(text.into_owned())
-}
-
-/// Returns the offset of each [`REPLACEMENT`] in the decoded text that the file does not have itself.
-fn malformed_offsets(mut bytes: &[u8]) -> Vec<usize> {
-    let (mut decoder, mut buffer) = (UTF_8.new_decoder(), [0; 4096]);
-    let (mut offsets, mut length) = (Vec::new(), 0);
-    loop {
-        let (result, read, written) =
-            decoder.decode_to_utf8_without_replacement(bytes, &mut buffer, true);
-        (bytes, length) = (&bytes[read..], length + written);
-        match result {
-            DecoderResult::InputEmpty => return offsets,
-            DecoderResult::OutputFull => {}
-            DecoderResult::Malformed(..) => {
-                offsets.push(length);
-                length += REPLACEMENT.len();
-            }
-        }
-    }
+    let file = Encoded::new(Cursor::new(bytes), bytes.len() as u64);
+    file.check(|text| content(&String::from_iter(text.pieces())))?;
+    Ok(file.text().pieces().collect())
 }
 
 /// The content of a TOML text for [`decode`]: its keys and values, or the place of its first error.
@@ -220,6 +149,25 @@ mod tests {
         let error = |bytes| decode(bytes, str::to_owned).expect_err("it is malformed").to_string();
         assert_eq!(error(b"zo\xeb"), "line 1, column 3 is not UTF-8 text; save the file as UTF-8");
         assert!(error(b"\xff\xfe\0\xd8a\0").starts_with("line 1, column 1 is not UTF-16LE text"));
+    }
+
+    #[test]
+    fn a_long_text_keeps_its_characters_and_its_places() {
+        let text = "zoë 🔒\n".repeat(50_000) + &"€".repeat(100_000);
+        let marked = utf16(&format!("\u{feff}{text}"), u16::to_le_bytes);
+        for bytes in [text.as_bytes(), &marked] {
+            assert!(decode(bytes, str::to_owned).is_ok_and(|decoded| decoded == text));
+        }
+        let bytes = [b"\xe9", text.as_bytes(), b"\xe9"].concat();
+        assert_eq!(place(&bytes, |text| text.ends_with('x')), Some((50_001, 100_001)));
+    }
+
+    #[test]
+    fn a_file_that_shrinks_is_an_error() {
+        let file = Encoded::new(Cursor::new("abc"), 4);
+        assert_eq!(file.text().pieces().count(), 0);
+        let why = file.close().expect_err("a byte is missing");
+        assert_eq!(why.to_string(), "it was truncated while it was read");
     }
 
     #[test]

@@ -1,17 +1,15 @@
 //! Checks a recorded history for linearizability, mutual exclusion and token order.
 
-use crate::details::returned;
+use crate::details::{returned, succeeded};
 use crate::holds::Holds;
 use crate::model::LockModel;
 use crate::recorded::RecordedHistory;
 use locklab_contract::contract::{Guarantee, Sharing};
 use locklab_contract::time::Time;
+use locklab_core::spec::Verdict;
 use locklab_core::spec::linearizable::{
     Budget, History, HistoryVerdict, LockAction, LockSemantics, MutexSemantics, OperationOutcome,
-    check,
 };
-use locklab_core::spec::{MonitorSettings, Monitors, Verdict};
-use std::time::Duration;
 
 /// The result of checking a history.
 #[derive(Clone, Debug)]
@@ -61,7 +59,7 @@ impl RecordedHistory {
         if !report.is_broken() {
             return report;
         }
-        let suspects = self.labels.suspects(self.rows(), &self.details);
+        let suspects = self.labels.suspects(&self.source.operations, &self.holders);
         let Some(first) = suspects.first() else { return report };
         let split = self.split_by(&suspects).check_as_named(semantics, budget);
         for (guarantee, verdict) in &mut report.verdicts {
@@ -84,53 +82,48 @@ impl RecordedHistory {
 
     /// Checks the history with the locks that were read.
     fn check_as_named(&self, semantics: Option<LockSemantics>, budget: Budget) -> HistoryReport {
-        let mut history = self.for_checker();
-        history.semaphore &= semantics.is_none();
-        let model = semantics.map_or_else(|| LockModel::infer(&history), LockModel::chosen);
-        let succeeded = |outcome| matches!(outcome, OperationOutcome::Ok(_));
+        let semaphore = self.source.semaphore && semantics.is_none();
+        let model = semantics.map_or_else(|| LockModel::infer(self), LockModel::chosen);
         let (mut failing_prefix, mut alternative) = (None, None);
-        let linearizable = match check(&history, model.semantics, budget) {
+        let linearizable = match self.linearizability(model.semantics, semaphore, budget) {
             HistoryVerdict::Broken { prefix, at, reason } => {
                 failing_prefix = Some(prefix);
                 if semantics.is_none() {
-                    alternative = find_alternative(&history, model.semantics, at, budget);
+                    alternative = self.find_alternative(model.semantics, Time(at), budget);
                 }
                 Verdict::broken(Time(at), reason)
             }
             HistoryVerdict::Unknown { reason } => Verdict::Unknown { reason },
-            HistoryVerdict::Fits if history.operations.iter().any(|it| succeeded(it.outcome)) => {
-                Verdict::Held
-            }
+            HistoryVerdict::Fits if self.evidence().any(|it| succeeded(&it)) => Verdict::Held,
             HistoryVerdict::Fits => {
                 Verdict::not_exercised("no operation is known to have succeeded")
             }
         };
         let mut verdicts = vec![(Guarantee::Linearizable, linearizable)];
-        let has_owners = history.has_exclusive_owners(model.semantics);
-        let has_expiry = || self.rows().iter().any(|it| it.action == LockAction::LeaseEnded);
+        let has_owners =
+            History { semaphore, ..History::default() }.has_exclusive_owners(model.semantics);
+        let has_expiry = || self.rows().any(|it| it.action == LockAction::LeaseEnded);
         // The monitor assumes one clock, and that a holder works until it calls release.
         let needs_holds = self.terms.is_leased || self.skew.is_some() || has_owners && has_expiry();
         let watches_holders = has_owners && !needs_holds;
-        if watches_holders
-            || self.rows().iter().any(|it| matches!(it.outcome, OperationOutcome::Ok(Some(_))))
-        {
-            verdicts.extend(monitor(&self.for_monitors(), model.semantics, watches_holders));
+        let mut shapes = self.source.operations.shapes();
+        if watches_holders || shapes.any(|it| matches!(it.outcome, OperationOutcome::Ok(Some(_)))) {
+            verdicts.extend(self.monitor(model.semantics, watches_holders));
         }
-        for (_, verdict) in &mut verdicts {
+        for (_, verdict) in &mut verdicts[1..] {
             if let Verdict::Broken { reason, .. } | Verdict::Unknown { reason } = verdict {
-                *reason = self.translate(reason);
+                *reason = self.translate(reason, &[]);
             }
         }
         if needs_holds || verdicts.iter().any(|(_, it)| self.explanation(it).is_some()) {
             verdicts.retain(|(guarantee, _)| *guarantee != Guarantee::MutualExclusion);
-            self.apply_timing(&mut verdicts, model.semantics, history.semaphore);
+            self.apply_timing(&mut verdicts, model.semantics, semaphore);
         }
         let is_held =
             |it: &&mut (Guarantee, Verdict)| **it == (Guarantee::MutualExclusion, Verdict::Held);
         if let Some((_, verdict)) = verdicts.iter_mut().find(is_held).filter(|_| self.hides_order) {
             let (sharing, nests) = sharing_of(model.semantics);
-            let holds = Holds::find(self.rows(), &self.details, nests);
-            *verdict = self.hidden_order(&holds, sharing).unwrap_or(Verdict::Held);
+            *verdict = self.hidden_order(sharing, nests).unwrap_or(Verdict::Held);
         }
         HistoryReport { model, verdicts, failing_prefix, alternative }
     }
@@ -152,8 +145,8 @@ impl RecordedHistory {
                     .or_else(|| watched.fenced.then(|| self.certain_stale_token())?),
             });
         }
-        let holds = Holds::find(self.rows(), &self.details, nests);
-        let exclusion = self.exclusion(&holds, sharing);
+        let mut holds = Holds::new(self, nests);
+        let exclusion = self.exclusion(&mut holds, sharing);
         let linearizable = &mut verdicts[0].1;
         let is_excluded = exclusion.as_ref().is_none_or(|it| *it == Verdict::Held);
         match self.expiries.renewal_after_release {
@@ -189,7 +182,7 @@ impl RecordedHistory {
     }
 
     fn renewal_after_release(&self, renewal: usize, release: usize) -> Verdict {
-        let [renewed, released] = [renewal, release].map(|index| returned(&self.rows()[index]));
+        let [renewed, released] = [renewal, release].map(|index| returned(&self.row(index)));
         let reason = format!(
             "{}'s renewal of {} succeeded at {} although it had released it at {}",
             self.client_of(renewal),
@@ -198,6 +191,40 @@ impl RecordedHistory {
             self.moment_of(release, released),
         );
         Verdict::broken(self.rank_time(renewed), reason)
+    }
+
+    /// Looks for a model that permits the operation that returned at `at`, and the rest of the history.
+    fn find_alternative(
+        &self,
+        applied: LockSemantics,
+        at: Time,
+        budget: Budget,
+    ) -> Option<LockModel> {
+        let LockSemantics::Mutex(applied) = applied else { return None };
+        let time = self.file_time(at)?;
+        let failing = self.evidence().find(|it| it.end.is_some_and(|end| end.time == time))?;
+        let previous = self
+            .evidence()
+            .filter(|it| (it.process, it.lock) == (failing.process, failing.lock))
+            .filter(|it| it.call.time < failing.call.time && it.outcome != OperationOutcome::Fail)
+            .max_by_key(|it| it.call.time);
+        let is_nested =
+            failing.action.acquires() && previous.is_some_and(|it| it.action.acquires());
+        let candidates = match (failing.action, applied.sharing) {
+            // Dropping tokens or modes would hide violations, so only a plain mutex loses its owner.
+            (LockAction::Release, _) if applied == MutexSemantics::PLAIN => {
+                vec![LockSemantics::Unowned]
+            }
+            (_, Sharing::Alone) if is_nested => {
+                vec![LockSemantics::Reentrant { times: u32::MAX, fenced: applied.fenced }]
+            }
+            (_, Sharing::Modes) if is_nested => vec![
+                MutexSemantics { reentrant: true, ..applied }.into(),
+                MutexSemantics { converts: true, ..applied }.into(),
+            ],
+            _ => Vec::new(),
+        };
+        candidates.into_iter().find(|model| self.fits(*model, budget)).map(LockModel::chosen)
     }
 }
 
@@ -208,57 +235,4 @@ fn sharing_of(semantics: LockSemantics) -> (Sharing, bool) {
         LockSemantics::Semaphore { permits } => (Sharing::Permits(permits), true),
         _ => (watched.sharing, watched.reentrant),
     }
-}
-
-/// Runs the monitors that need only what clients observe.
-fn monitor(
-    history: &History,
-    semantics: LockSemantics,
-    has_owners: bool,
-) -> Vec<(Guarantee, Verdict)> {
-    let exclusion = has_owners.then_some(Guarantee::MutualExclusion);
-    let guarantees: Vec<Guarantee> = exclusion.into_iter().chain([Guarantee::TokenOrder]).collect();
-    let semantics = semantics.for_monitors();
-    let settings = MonitorSettings { semantics, progress_bound: Duration::ZERO };
-    let mut monitors = Monitors::new(settings).watching_only(&guarantees);
-    let mut end = Time::ZERO;
-    history.replay(semantics.sharing, &mut |at, observation| {
-        monitors.observe(at, &observation);
-        end = at;
-    });
-    let verdicts = guarantees.into_iter().map(|it| (it, monitors.verdict(it, end)));
-    verdicts.filter(|(_, verdict)| !matches!(verdict, Verdict::NotExercised { .. })).collect()
-}
-
-/// Looks for a model that permits the operation that returned at `at`, and the rest of the history.
-fn find_alternative(
-    history: &History,
-    applied: LockSemantics,
-    at: u64,
-    budget: Budget,
-) -> Option<LockModel> {
-    let LockSemantics::Mutex(applied) = applied else { return None };
-    let operations = || history.operations.iter();
-    let failing = operations().find(|operation| operation.returned == Some(at))?;
-    let previous = operations()
-        .filter(|it| (it.process, it.lock) == (failing.process, failing.lock))
-        .filter(|it| it.called < failing.called && it.outcome != OperationOutcome::Fail)
-        .max_by_key(|it| it.called);
-    let is_nested = failing.action.acquires() && previous.is_some_and(|it| it.action.acquires());
-    let candidates = match (failing.action, applied.sharing) {
-        // Dropping tokens or modes would hide violations, so only a plain mutex loses its owner.
-        (LockAction::Release, _) if applied == MutexSemantics::PLAIN => {
-            vec![LockSemantics::Unowned]
-        }
-        (_, Sharing::Alone) if is_nested => {
-            vec![LockSemantics::Reentrant { times: u32::MAX, fenced: applied.fenced }]
-        }
-        (_, Sharing::Modes) if is_nested => vec![
-            MutexSemantics { reentrant: true, ..applied }.into(),
-            MutexSemantics { converts: true, ..applied }.into(),
-        ],
-        _ => Vec::new(),
-    };
-    let fits = |model: &LockSemantics| check(history, *model, budget) == HistoryVerdict::Fits;
-    candidates.into_iter().find(fits).map(LockModel::chosen)
 }

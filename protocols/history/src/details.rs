@@ -1,15 +1,15 @@
 //! What a row records beyond the checker's operations.
 //!
-//! Every row is stored as a [`SourceOperation`], so that names, times and lines have one home. Its
-//! [`Detail`] has the same index.
+//! Every row is stored as a [`SourceOperation`], so that names, times and lines have one home. A
+//! [`Detail`] is stored with it.
 
-use crate::labels::Label;
 use crate::lease::Lease;
 use crate::messages::Library;
 use crate::source::SourceOperation;
+use crate::store::{Holders, Operations};
 use locklab_core::spec::linearizable::{LockAction, OperationOutcome};
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) enum Kind {
     /// An acquire, a release or an expiry.
     #[default]
@@ -30,7 +30,7 @@ impl Kind {
     pub(crate) const NO_ACTION: LockAction = LockAction::LeaseEnded;
 }
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Detail {
     pub(crate) kind: Kind,
     /// True if the row has one time, and not a call and a return.
@@ -42,8 +42,10 @@ pub(crate) struct Detail {
     /// True for a failure whose error is not about who holds the lock.
     pub(crate) has_unrelated_error: bool,
     pub(crate) lease: Option<Lease>,
-    /// The values of ignored fields that could name the lock.
-    pub(crate) labels: Vec<Label>,
+    /// The values of ignored fields that could name the lock, as [`Labels::of`] numbers them.
+    ///
+    /// [`Labels::of`]: crate::labels::Labels::of
+    pub(crate) labels: usize,
 }
 
 pub(crate) fn succeeded(operation: &SourceOperation) -> bool {
@@ -59,59 +61,55 @@ pub(crate) fn returned(operation: &SourceOperation) -> i128 {
     operation.end.unwrap_or(operation.call).time
 }
 
-/// Passes the indices of each process's rows on each lock to `visit`, in the order of their calls.
-pub(crate) fn for_each_holder(operations: &[SourceOperation], visit: impl FnMut(&[usize])) {
-    let holder = |index: &usize| (operations[*index].lock, operations[*index].process);
-    let mut order = Vec::from_iter(0..operations.len());
-    order.sort_by_cached_key(|index| (holder(index), operations[*index].call.time));
-    order.chunk_by(|one, other| holder(one) == holder(other)).for_each(visit);
-}
-
 /// Log viewers export the newest event first, which also reverses events with equal times.
-pub(crate) fn put_oldest_first(operations: &mut [SourceOperation], details: &mut [Detail]) {
-    let time = |operation: &SourceOperation| operation.call.time;
-    if details.iter().all(|detail| detail.is_event)
-        && operations.first().map(time) > operations.last().map(time)
-        && operations.iter().rev().is_sorted_by_key(time)
+pub(crate) fn put_oldest_first(operations: &mut Operations) {
+    let backwards = || (0..operations.len()).rev();
+    let times = || backwards().map(|index| operations.get(index).call.time);
+    if operations.shapes().all(|shape| shape.detail.is_event)
+        && times().next() < times().next_back()
+        && times().is_sorted()
     {
-        operations.reverse();
-        details.reverse();
+        let mut reversed = Operations::default();
+        reversed.extend(backwards().map(|index| operations.row(index)));
+        *operations = reversed;
     }
 }
 
 /// Decides whether each [`Kind::Request`] is the operation, or only announces it. Returns true if
 /// an `acquire` was taken for an announcement.
-pub(crate) fn settle_requests(operations: &mut [SourceOperation], details: &mut [Detail]) -> bool {
-    if details.iter().all(|detail| detail.kind != Kind::Request) {
+pub(crate) fn settle_requests(operations: &mut Operations) -> bool {
+    if operations.shapes().all(|shape| shape.detail.kind != Kind::Request) {
         return false;
     }
-    let mut rows = operations.iter().zip(&*details);
-    let logs_grants = rows.any(|(it, detail)| is_grant(it) && detail.kind == Kind::Operation);
-    let mut remarks = Vec::new();
-    for_each_holder(operations, |rows| {
+    let logs_grants =
+        operations.rows().any(|(it, detail)| is_grant(&it) && detail.kind == Kind::Operation);
+    let mut is_remark = vec![false; operations.len()];
+    for rows in Holders::of(operations).all() {
         let mut is_releasing = false;
-        for &index in rows {
-            let is_request = details[index].kind == Kind::Request;
-            match operations[index].action {
+        for index in rows {
+            let (operation, detail) = operations.row(index);
+            let is_request = detail.kind == Kind::Request;
+            match operation.action {
                 // The critical section ended at the request.
                 LockAction::Release if is_releasing && !is_request => {
-                    remarks.push(index);
+                    is_remark[index] = true;
                     is_releasing = false;
                 }
                 LockAction::Release => is_releasing = is_request,
                 LockAction::LeaseEnded => {}
-                _ if is_request && logs_grants => remarks.push(index),
-                _ => is_releasing &= !is_grant(&operations[index]),
+                _ if is_request && logs_grants => is_remark[index] = true,
+                _ => is_releasing &= !is_grant(&operation),
             }
         }
+    }
+    let mut has_announcements = false;
+    operations.update(|index, operation, detail| {
+        if is_remark[index] {
+            has_announcements |= operation.action.acquires();
+            (detail.kind, operation.action) = (Kind::Remark, Kind::NO_ACTION);
+        } else if detail.kind == Kind::Request {
+            detail.kind = Kind::Operation;
+        }
     });
-    for detail in details.iter_mut().filter(|detail| detail.kind == Kind::Request) {
-        detail.kind = Kind::Operation;
-    }
-    let has_announcements = remarks.iter().any(|index| operations[*index].action.acquires());
-    for index in remarks {
-        details[index].kind = Kind::Remark;
-        operations[index].action = Kind::NO_ACTION;
-    }
     has_announcements
 }

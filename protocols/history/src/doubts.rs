@@ -2,7 +2,7 @@
 
 use crate::details::{Kind, is_grant};
 use crate::messages::Library;
-use crate::recorded::{RecordedHistory, rank_of};
+use crate::recorded::RecordedHistory;
 use crate::rows::unread::{ADVICE, Claim};
 use crate::source::SourceOperation;
 use crate::time::calendar::{hour_of, may_be_repeated};
@@ -29,17 +29,17 @@ impl RecordedHistory {
         let doubts = [self.next_day(), self.summer_time(), self.leap_year(), self.only_grants()];
         let doubts =
             Vec::from_iter(self.unread_lines().into_iter().chain(doubts.into_iter().flatten()));
-        let is_exercised = has_shared_lock(self.rows().iter());
+        let is_exercised = self.holders.locks().any(|lock| {
+            let client = |row: Option<usize>| row.map(|row| self.row(row).process.client);
+            client(lock.rows().next()) != client(lock.rows().next_back())
+        });
         for (guarantee, verdict) in verdicts {
             let applies =
                 |Doubt { may_hide, explains: (guarantees, times), .. }: &&Doubt| match verdict {
                     Verdict::Held => *may_hide,
                     Verdict::Broken { at, .. } => {
                         guarantees.contains(guarantee)
-                            && self
-                                .times
-                                .get(rank_of(at.0))
-                                .is_some_and(|time| times.contains(time))
+                            && self.file_time(*at).is_some_and(|time| times.contains(&time))
                     }
                     _ => false,
                 };
@@ -86,13 +86,13 @@ impl RecordedHistory {
 
     /// A log level can hide releases, as python-redis-lock's `INFO` does. ShedLock has one level.
     fn only_grants(&self) -> Option<Doubt> {
-        let mut rows = self.rows().iter().zip(&self.details);
+        let mut rows = self.detailed_rows();
         let has_only_grants = rows.all(|(row, detail)| {
             detail.is_logged
                 && detail.library != Some(Library::ShedLock)
                 && (row.action.acquires() || detail.kind == Kind::Remark)
         });
-        (has_only_grants && self.rows().iter().any(is_grant)).then(|| Doubt {
+        (has_only_grants && self.rows().any(|it| is_grant(&it))).then(|| Doubt {
             reason: "the log has only grants, so its level may hide the releases; log them too"
                 .to_owned(),
             may_hide: false,
@@ -103,8 +103,7 @@ impl RecordedHistory {
     /// The dates were read as those of a common year. In a leap year, a lease would have expired.
     fn leap_year(&self) -> Option<Doubt> {
         let march = self.start_of_march?;
-        let leases = self.details.iter().filter_map(|detail| detail.lease?.length());
-        let lease = leases.chain(self.terms.default).max()?;
+        let lease = self.leases().max()?;
         Some(Doubt {
             reason:
                 "the dates have no year, so a 29 February may lie between them; add the year, as \
@@ -116,11 +115,11 @@ impl RecordedHistory {
     }
 
     /// Returns the first row whose time is before that of its client's previous row.
-    fn step_back<'a>(
+    fn step_back(
         &self,
-        mut rows: impl Iterator<Item = &'a SourceOperation>,
+        mut rows: impl Iterator<Item = SourceOperation>,
         counts: impl Fn(i128, i128) -> bool,
-    ) -> Option<&'a SourceOperation> {
+    ) -> Option<SourceOperation> {
         let mut previous = BTreeMap::new();
         rows.find(|row| {
             let to = row.call.time;
@@ -131,7 +130,7 @@ impl RecordedHistory {
 
     /// A log is written in order, so a time of day that goes back belongs to another day.
     fn next_day(&self) -> Option<Doubt> {
-        let rows = self.rows().iter().zip(&self.details);
+        let rows = self.detailed_rows();
         let rows = rows.take_while(|_| self.clock.is_time_of_day()).filter(|it| it.1.is_logged);
         let line = self.step_back(rows.map(|it| it.0), |_, _| true)?.call.line;
         let reason =
@@ -142,10 +141,9 @@ impl RecordedHistory {
     /// When summer time ends, local times repeat for an hour, so they do not order events.
     fn summer_time(&self) -> Option<Doubt> {
         let clock = Some(self.clock).filter(|clock| clock.is_local)?;
-        let night = Vec::from_iter(self.rows().iter().filter(|it| may_be_repeated(it.call.time)));
-        let step_back =
-            self.step_back(night.iter().copied(), |from, to| hour_of(from) == hour_of(to));
-        let repeated = night.iter().filter(|it| clock.is_repeated(it.call.time)).copied();
+        let night = self.rows().filter(|it| may_be_repeated(it.call.time));
+        let step_back = self.step_back(night.clone(), |from, to| hour_of(from) == hour_of(to));
+        let repeated = night.filter(|it| clock.is_repeated(it.call.time));
         let first = repeated.clone().min_by_key(|it| it.call.time);
         let (row, end) = match step_back {
             Some(row) => (row, i128::MAX),
@@ -165,7 +163,7 @@ impl RecordedHistory {
 }
 
 /// Returns true if some lock has rows of two clients.
-fn has_shared_lock<'a>(mut rows: impl Iterator<Item = &'a SourceOperation>) -> bool {
+fn has_shared_lock(mut rows: impl Iterator<Item = SourceOperation>) -> bool {
     let mut first = BTreeMap::new();
     rows.any(|row| *first.entry(row.lock).or_insert(row.process.client) != row.process.client)
 }

@@ -12,9 +12,9 @@
 //!
 //! The reader keeps Jepsen's meanings:
 //!
-//! - `:fail` means that the operation did not happen, whatever its `:error`, so it is dropped. A
-//!   release that was never sent says nothing about who holds the lock.
-//! - An `:ok` with the value `false`, as from a `tryLock` that failed, is dropped too.
+//! - `:fail` means that the operation did not happen, whatever its `:error`, so [`read_edn`]
+//!   drops it. A release that was never sent says nothing about who holds the lock.
+//! - An `:ok` with the value `false`, as from a `tryLock` that failed, is a failure too.
 //! - `:info` is an unknown outcome, and so is an operation that never completes.
 //! - A value `[k v]` belongs to lock *k* (`jepsen.independent`), as does an operation with `:key k`
 //!   or `:lock k`. All other operations share one lock. A value on its own does not name a lock,
@@ -28,19 +28,24 @@
 //! - An acquire that returns the number it was invoked with, or the fence 0, which Hazelcast's
 //!   locks never issue, may belong to a semaphore ([`History::semaphore`]).
 
+use crate::details::Detail;
 use crate::source::{SourceHistory, SourceOperation, TimeParser, parse_nanos};
-use locklab_contract::id::{LockId, Token};
+use crate::store::{Operations, Sorter};
+use crate::text::{Text, Window};
+use locklab_contract::id::{ClientId, LockId, Owner, Token};
 use locklab_core::spec::linearizable::{History, LockAction, OperationOutcome};
 use owners::Owners;
-use reader::{Form, Reader};
+use reader::{Form, Located, Problem, Reader};
 use std::collections::BTreeMap;
-use timing::Timing;
+use timing::{Stamp, Timing};
 
 mod owners;
 mod reader;
 #[cfg(test)]
 mod tests;
 mod timing;
+pub(crate) mod tokens;
+mod written;
 
 /// The keys of an event or its value that are used, or that cannot affect a verdict.
 const KNOWN_KEYS: &[&str] =
@@ -81,61 +86,89 @@ pub enum EdnProblem {
 
 /// Reads a history whose times are nanoseconds.
 pub fn read_edn(text: &str) -> Result<History, EdnError> {
-    Ok(parse_edn(text, &mut parse_nanos)?.to_history_in_nanos())
+    let mut history = parse_edn(&text, &mut parse_nanos, &mut |_, _| 0)?.to_history_in_nanos();
+    history.operations.retain(|operation| operation.outcome != OperationOutcome::Fail);
+    Ok(history)
 }
 
-/// Reads a history with its names and line numbers.
-pub(crate) fn parse_edn(text: &str, times: TimeParser<'_>) -> Result<SourceHistory, EdnError> {
+/// Returns [`Detail::labels`] for the unused fields of an invocation, given whether it names a lock.
+type Labeller<'a> = &'a mut dyn FnMut(&[(String, String)], bool) -> usize;
+
+/// Reads a history with its names, its line numbers and its failed operations.
+pub(crate) fn parse_edn(
+    text: &dyn Text,
+    times: TimeParser<'_>,
+    labels: Labeller<'_>,
+) -> Result<SourceHistory, EdnError> {
     let syntax = |(line, problem)| EdnError { line, problem: EdnProblem::Syntax(problem) };
-    let mut reader = Reader::new(text);
-    let mut events = Events::default();
-    let mut inside = false;
+    let (mut window, mut events) = (Window::new(text), Events::default());
+    let (mut offset, mut line, mut inside) = (0, 1, false);
     loop {
-        if inside && reader.leave_vector().map_err(syntax)? {
-            inside = false;
+        let (mut reader, was_inside) = (Reader::new(&window.text()[offset..], line), inside);
+        let next = next_event(&mut reader, &mut inside);
+        if reader.rest().is_empty() && !window.is_last() {
+            inside = was_inside;
+            window.advance(std::mem::take(&mut offset));
             continue;
         }
-        if !inside && reader.enter_vector().map_err(syntax)? {
-            inside = true;
-            continue;
+        (offset, line) = (window.text().len() - reader.rest().len(), reader.line());
+        match next.map_err(syntax)? {
+            Some(event) => events
+                .event(&event, times, labels)
+                .map_err(|problem| EdnError { line: event.line, problem })?,
+            None if inside => return Err(syntax((line, "the text ends before a closing bracket"))),
+            None => return events.finish(),
         }
-        let Some((line, form)) = reader.next().map_err(syntax)? else {
-            break;
-        };
-        events.event(line, &form, times).map_err(|problem| EdnError { line, problem })?;
     }
-    if inside {
-        return Err(syntax((reader.line(), "the text ends before a closing bracket")));
+}
+
+/// Reads the next form that is not a vector of events. `inside` is true within such a vector.
+fn next_event<'a>(
+    reader: &mut Reader<'a>,
+    inside: &mut bool,
+) -> Result<Option<Located<'a>>, Problem> {
+    while if *inside { reader.leave_vector()? } else { reader.enter_vector()? } {
+        *inside = !*inside;
     }
-    events.finish()
+    reader.next()
 }
 
 /// The events read so far.
 #[derive(Default)]
 struct Events {
-    calls: Vec<Call>,
+    /// The number of invocations.
+    calls: usize,
+    /// The operations in the order in which they ended. Each client stands for a process.
+    ended: Operations,
+    /// For each of them: the number of its invocation, its index, and the delays of its events.
+    order: Sorter<4>,
     owners: Owners,
-    locks: BTreeMap<Form, LockId>,
+    locks: BTreeMap<Form<'static>, LockId>,
     timing: Timing,
     source: SourceHistory,
 }
 
-/// An invocation, with its completion if that was read.
+/// An invocation.
+#[derive(Clone, Copy)]
 struct Call {
+    number: usize,
     /// The index of its process.
     process: usize,
     lock: LockId,
     action: LockAction,
-    /// The value of the invocation, if it is a number.
+    /// Its value, if that is a number.
     argument: Option<u64>,
-    /// The positions of its events.
-    invoked: usize,
-    completed: Option<usize>,
-    outcome: OperationOutcome,
+    invoked: Stamp,
+    detail: Detail,
 }
 
 impl Events {
-    fn event(&mut self, line: usize, form: &Form, times: TimeParser<'_>) -> Result<(), EdnProblem> {
+    fn event(
+        &mut self,
+        &Located { line, text, ref form }: &Located<'_>,
+        times: TimeParser<'_>,
+        labels: Labeller<'_>,
+    ) -> Result<(), EdnProblem> {
         if !matches!(form, Form::Map(_)) {
             return Err(EdnProblem::Operation("a map was expected"));
         }
@@ -160,50 +193,60 @@ impl Events {
         self.owners.name(process, client.present());
         let time = form.get("time").present().map(|time| times(&time.plain_text()));
         let time = time.transpose().map_err(EdnProblem::Operation)?;
-        let position = self.timing.push(line, process, time, form.get("index").number())?;
+        let stamp = self.timing.push(line, process, time, form.get("index").number())?;
         match form.get("type").keyword() {
             Some("invoke") => {
-                self.owners.invoke(process, self.calls.len())?;
                 let lock = self.lock(key);
-                self.calls.push(Call {
-                    process,
-                    lock,
-                    action,
-                    argument: value.number(),
-                    invoked: position,
-                    completed: None,
-                    outcome: OperationOutcome::Unknown,
-                });
+                let labels = labels(&written::unread(text), !self.source.locks[&lock].is_empty());
+                let (number, argument) = (self.calls, value.number());
+                let detail = Detail { labels, ..Detail::default() };
+                let call = Call { number, process, lock, action, argument, invoked: stamp, detail };
+                self.owners.invoke(process, call)?;
+                self.calls += 1;
             }
             Some(end @ ("ok" | "fail" | "info")) => {
                 let call = self.owners.end(process, end == "info");
-                let call = call.filter(|call| self.calls[*call].action == action);
-                let call = call.ok_or_else(|| EdnProblem::NotInvoked(name.to_string()))?;
-                self.calls[call].completed = Some(position);
-                self.calls[call].outcome = match end {
-                    "ok" => self.success(call, form, value)?,
-                    "fail" => OperationOutcome::Fail,
-                    _ => OperationOutcome::Unknown,
+                let call = call.filter(|call| call.action == action);
+                let mut call = call.ok_or_else(|| EdnProblem::NotInvoked(name.to_string()))?;
+                let outcome = match end {
+                    "info" => OperationOutcome::Unknown,
+                    "ok" if !matches!(value, Form::Other(word) if word == "false") => {
+                        self.success(&call, form, value)?
+                    }
+                    _ => OperationOutcome::Fail,
                 };
+                call.detail.has_unrelated_error =
+                    outcome == OperationOutcome::Fail && written::has_unrelated_error(text);
+                self.end(call, outcome, Some(stamp));
             }
             _ => return Err(EdnProblem::Operation(":type is none of :invoke, :ok, :fail, :info")),
         }
         Ok(())
     }
 
-    fn note_ignored_keys(&mut self, form: &Form, value: &Form) {
+    fn end(&mut self, call: Call, outcome: OperationOutcome, completed: Option<Stamp>) {
+        let Call { number, process, lock, action, invoked, detail, .. } = call;
+        let delay = completed.map_or(0, |it| it.delay);
+        self.order.push([number as i128, self.ended.len() as i128, invoked.delay, delay]);
+        let (process, end) = (Owner::first(ClientId::at(process)), completed.map(|it| it.event));
+        let operation =
+            SourceOperation { process, lock, action, outcome, call: invoked.event, end };
+        self.ended.push(operation, detail);
+    }
+
+    fn note_ignored_keys(&mut self, form: &Form<'_>, value: &Form<'_>) {
         let of_event = form.keys().filter(|key| !EVENT_KEYS.contains(key));
         for key in of_event.chain(value.keys()).filter(|key| !KNOWN_KEYS.contains(key)) {
             self.source.ignore_field(key);
         }
     }
 
-    fn lock(&mut self, key: &Form) -> LockId {
+    fn lock(&mut self, key: &Form<'_>) -> LockId {
         if let Some(lock) = self.locks.get(key) {
             return *lock;
         }
         let lock = LockId::at(self.locks.len());
-        self.locks.insert(key.clone(), lock);
+        self.locks.insert(key.detached(), lock);
         self.source.locks.insert(lock, key.present().map(Form::plain_text).unwrap_or_default());
         lock
     }
@@ -211,9 +254,9 @@ impl Events {
     /// Returns the outcome of a call that completed with `:ok`.
     fn success(
         &mut self,
-        call: usize,
-        form: &Form,
-        value: &Form,
+        call: &Call,
+        form: &Form<'_>,
+        value: &Form<'_>,
     ) -> Result<OperationOutcome, EdnProblem> {
         let number = |key| {
             let problem = EdnProblem::Operation("its :fence or :token is not a natural number");
@@ -221,10 +264,6 @@ impl Events {
             field.map(|field| field.number().ok_or(problem)).transpose()
         };
         let (fence, token) = (number("fence")?, number("token")?);
-        let call = &self.calls[call];
-        if matches!(value, Form::Other(word) if word == "false") {
-            return Ok(OperationOutcome::Fail);
-        }
         if !call.action.acquires() {
             return Ok(OperationOutcome::Ok(None));
         }
@@ -234,20 +273,23 @@ impl Events {
         Ok(OperationOutcome::Ok(token.or(value.number().filter(|_| !echo)).map(Token)))
     }
 
-    /// Returns the operations that happened or may have happened.
-    fn finish(self) -> Result<SourceHistory, EdnError> {
-        let Self { calls, owners, timing, mut source, .. } = self;
-        let events = timing.events(&mut source.notes)?;
+    /// Returns the operations in the order of their invocations.
+    fn finish(mut self) -> Result<SourceHistory, EdnError> {
+        for call in self.owners.open_calls() {
+            self.end(call, OperationOutcome::Unknown, None);
+        }
+        let Self { ended, order, owners, timing, mut source, .. } = self;
+        let keeps_order = timing.keeps_order(&mut source.notes)?;
         let owners = owners.resolve(&mut source);
-        let happened = calls.into_iter().filter(|call| call.outcome != OperationOutcome::Fail);
-        source.operations.extend(happened.map(|call| SourceOperation {
-            process: owners[call.process],
-            lock: call.lock,
-            action: call.action,
-            outcome: call.outcome,
-            call: events[call.invoked],
-            end: call.completed.map(|position| events[position]),
-        }));
+        for [_, index, call_delay, end_delay] in order.finish() {
+            let (mut operation, detail) = ended.row(index as usize);
+            operation.process = owners[operation.process.client.index()];
+            if !keeps_order {
+                operation.call.time -= call_delay;
+                operation.end.iter_mut().for_each(|end| end.time -= end_delay);
+            }
+            source.operations.push(operation, detail);
+        }
         Ok(source)
     }
 }

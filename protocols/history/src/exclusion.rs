@@ -5,48 +5,68 @@
 //! the guarantee holds only without either.
 
 use crate::holds::{Hold, Holds, Sign};
-use crate::overlap::{Span, overlaps};
+use crate::overlap::{Overlaps, keep_first};
 use crate::recorded::RecordedHistory;
 use locklab_contract::contract::Sharing;
 use locklab_core::spec::Verdict;
-use std::collections::{BTreeMap, BTreeSet};
 
 impl RecordedHistory {
     /// Returns `None` if no lock passed from one client to another.
-    pub(crate) fn exclusion(&self, holds: &Holds, sharing: Sharing) -> Option<Verdict> {
-        let operations = self.rows();
-        let numbered = || holds.all.iter().enumerate();
-        let certain = numbered().filter_map(|(id, hold)| hold.certain(id, operations));
-        let certain = overlaps(certain.collect(), sharing, self.allowance);
-        let spans: Vec<Span> = numbered().map(|(id, hold)| hold.possible(id, operations)).collect();
-        let is_contended = is_contended(&spans);
-        let mut possible = overlaps(spans, sharing, -self.skew());
-        let counted: BTreeSet<usize> = certain.iter().flatten().map(|span| span.id).collect();
-        possible.retain(|pair| !pair.iter().all(|span| counted.contains(&span.id)));
-        let totals = match (certain.len(), possible.len()) {
+    pub(crate) fn exclusion(&self, holds: &mut Holds<'_>, sharing: Sharing) -> Option<Verdict> {
+        let operations = &self.source.operations;
+        let (mut first_certain, mut first_possible, mut counts) = (None, None, (0_usize, 0_usize));
+        let (mut is_contended, mut is_counted) = (false, vec![false; self.row_count]);
+        for lock in self.holders.locks() {
+            let [mut certain, mut possible] = [self.allowance, -self.skew()].map(Overlaps::new);
+            let mut first_holder = None;
+            holds.for_each(lock, &mut |hold| {
+                let span = hold.possible();
+                is_contended |= *first_holder.get_or_insert(span.process) != span.process;
+                possible.push(span, hold.order);
+                hold.certain().into_iter().for_each(|span| certain.push(span, hold.order));
+            });
+            certain.for_each(operations, sharing, |pair| {
+                pair.iter().for_each(|span| is_counted[span.id] = true);
+                keep_first(&mut first_certain, pair);
+                counts.0 += 1;
+            });
+            possible.for_each(operations, sharing, |pair| {
+                if !pair.iter().all(|span| is_counted[span.id]) {
+                    keep_first(&mut first_possible, pair);
+                    counts.1 += 1;
+                }
+            });
+        }
+        let totals = match counts {
             (1, 0) | (0, 1) => String::new(),
             (certain, possible) => format!("; overlaps: {certain} certain, {possible} possible"),
         };
-        let of = |pair: &[Span; 2]| pair.map(|span| &holds.all[span.id]);
-        Some(match (certain.first(), possible.first(), holds.doubled) {
+        Some(match (first_certain, first_possible, holds.doubled) {
             (Some(pair), ..) => {
                 let at = self.rank_time(pair[1].start);
-                Verdict::broken(at, self.certain_overlap(of(pair), sharing) + &totals)
+                Verdict::broken(at, self.certain_overlap(holds.of(pair), sharing) + &totals)
             }
             (_, Some(pair), _) => {
-                Verdict::Unknown { reason: self.possible_overlap(of(pair)) + &totals }
+                Verdict::Unknown { reason: self.possible_overlap(holds.of(pair)) + &totals }
             }
-            (.., Some(index)) => Verdict::Unknown { reason: self.doubled(&holds.all[index]) },
+            (.., Some(first)) => Verdict::Unknown { reason: self.doubled(first) },
             _ => return is_contended.then_some(Verdict::Held),
         })
     }
 
     /// Finds a handover within one second, in a file that does not show the order of its events.
-    pub(crate) fn hidden_order(&self, holds: &Holds, sharing: Sharing) -> Option<Verdict> {
-        let spans = holds.all.iter().enumerate().map(|(id, it)| it.possible(id, self.rows()));
-        let touch = |[one, other]: &[Span; 2]| one.end == other.start || other.end == one.start;
-        let pair = overlaps(spans.collect(), sharing, -1).into_iter().find(touch)?;
-        let [one, other] = pair.map(|span| holds.all[span.id].first);
+    pub(crate) fn hidden_order(&self, sharing: Sharing, nests: bool) -> Option<Verdict> {
+        let (mut holds, mut first) = (Holds::new(self, nests), None);
+        for lock in self.holders.locks() {
+            let mut close = Overlaps::new(-1);
+            holds.for_each(lock, &mut |hold| close.push(hold.possible(), hold.order));
+            close.for_each(&self.source.operations, sharing, |[one, other]| {
+                if one.end == other.start || other.end == one.start {
+                    keep_first(&mut first, [one, other]);
+                }
+            });
+        }
+        let [one, other] = holds.of(first?).map(|hold| hold.first);
         let reason = format!(
             "{} and {} both held {} during the second of {}, and whole seconds do not show in \
              which order; log fractions of a second",
@@ -62,7 +82,7 @@ impl RecordedHistory {
         self.moment_of(sign.row, sign.time)
     }
 
-    fn certain_overlap(&self, [earlier, later]: [&Hold; 2], sharing: Sharing) -> String {
+    fn certain_overlap(&self, [earlier, later]: [Hold; 2], sharing: Sharing) -> String {
         let one = self.client_of(earlier.first.row);
         let other = self.client_of(later.first.row);
         let start = earlier.first.time.max(later.first.time);
@@ -86,7 +106,7 @@ impl RecordedHistory {
         )
     }
 
-    fn possible_overlap(&self, [earlier, later]: [&Hold; 2]) -> String {
+    fn possible_overlap(&self, [earlier, later]: [Hold; 2]) -> String {
         let one = self.client_of(earlier.first.row);
         let other = self.client_of(later.first.row);
         let ungranted = [earlier, later].into_iter().find(|it| it.ungranted_since.is_some());
@@ -113,18 +133,13 @@ impl RecordedHistory {
         format!("{one} and {other} may both have held {}: {cause}", self.lock_of(later.first.row))
     }
 
-    fn doubled(&self, hold: &Hold) -> String {
+    fn doubled(&self, first: Sign) -> String {
         format!(
             "{} was granted {} again before it released its grant of {}; give each thread its own \
              client name, or pass `--as reentrant-mutex`",
-            self.client_of(hold.first.row),
-            self.lock_of(hold.first.row),
-            self.at(hold.first)
+            self.client_of(first.row),
+            self.lock_of(first.row),
+            self.at(first)
         )
     }
-}
-
-fn is_contended(spans: &[Span]) -> bool {
-    let mut first = BTreeMap::new();
-    spans.iter().any(|span| *first.entry(span.lock).or_insert(span.process) != span.process)
 }

@@ -5,24 +5,25 @@
 //! an expiry for each hold, and the checker need not search for one. What a client does after the
 //! expiry concerns mutual exclusion, so its late release is withheld from the checker.
 
-use crate::details::{Detail, Kind, for_each_holder, is_grant, returned, succeeded};
+use crate::details::{Detail, Kind, is_grant, returned, succeeded};
 use crate::messages::Library;
 use crate::overlap::Span;
+use crate::recorded::RecordedHistory;
 use crate::source::{SourceEvent, SourceOperation};
-use locklab_contract::id::{LockId, Token};
+use crate::store::{LockRows, Operations, Packed, sorted};
+use locklab_contract::id::Token;
 use locklab_core::spec::linearizable::{LockAction, OperationOutcome};
+use std::collections::BTreeSet;
 
 /// The changes that leases make to the checker's history.
 #[derive(Debug, Default)]
 pub(crate) struct Expiries {
     /// The expiries to add.
-    pub(crate) added: Vec<SourceOperation>,
-    /// The rows that the checker does not get.
-    pub(crate) withheld: Vec<usize>,
+    pub(crate) added: Operations,
+    /// For each row of the file, true if the checker does not get it.
+    pub(crate) is_withheld: Vec<bool>,
     /// The renewals that stand for a grant from before the start of the log.
-    pub(crate) first_renewals: Vec<usize>,
-    /// The times during which the servers must have kept each hold.
-    pub(crate) cores: Vec<Span>,
+    pub(crate) first_renewals: BTreeSet<usize>,
     /// True if a lease of unknown length was assumed to have expired.
     pub(crate) has_guess: bool,
     /// The last row of the first hold that was assumed to have ended with a release that is not logged.
@@ -47,11 +48,13 @@ pub(crate) struct Terms {
 /// A hold as the servers see it.
 #[derive(Clone, Copy)]
 struct Held {
-    grant: usize,
+    /// It starts at the return of the grant.
+    core: Span,
     depth: usize,
     token: Option<Token>,
-    /// The last grant or renewal that succeeded.
+    /// The last grant or renewal that succeeded, and its return.
     confirmed: usize,
+    confirmed_at: i128,
     length: Option<i128>,
     /// The earliest time at which the lease can end, if that is known.
     expiry: Option<i128>,
@@ -60,57 +63,43 @@ struct Held {
 }
 
 struct Scan<'a> {
-    operations: &'a [SourceOperation],
-    details: &'a [Detail],
+    history: &'a RecordedHistory,
     terms: Terms,
     has_tokens: bool,
-    /// The return of every grant and successful renewal, in order.
-    confirmations: Vec<(LockId, i128)>,
+    /// The return of every grant and successful renewal of this lock, in order.
+    confirmations: Packed<1>,
     found: Expiries,
+    cores: &'a mut dyn FnMut(Span),
     held: Option<Held>,
     /// The number of releases that the client still owes for holds that the checker does not see.
     owed: usize,
     last_release: Option<usize>,
 }
 
+/// A row, with its index.
+type Row<'a> = (usize, &'a SourceOperation, &'a Detail);
+
 impl Expiries {
-    pub(crate) fn find(operations: &[SourceOperation], details: &[Detail], terms: Terms) -> Self {
-        let confirms = |(it, detail): &(&SourceOperation, &Detail)| {
-            succeeded(it) && (it.action.acquires() || detail.kind == Kind::Renewal)
-        };
-        let confirmations = operations.iter().zip(details).filter(confirms);
-        let mut confirmations =
-            Vec::from_iter(confirmations.map(|(it, _)| (it.lock, returned(it))));
-        confirmations.sort_unstable();
-        let has_tokens = operations.iter().any(|it| token(it).is_some());
-        let found = Self::default();
+    /// Also passes the time during which the servers must have kept each hold to `cores`, one lock
+    /// after another.
+    pub(crate) fn find(
+        history: &RecordedHistory,
+        terms: Terms,
+        cores: &mut dyn FnMut(Span),
+    ) -> Self {
+        let mut shapes = history.source.operations.shapes();
         let mut scan = Scan {
-            operations,
-            details,
+            history,
             terms,
-            has_tokens,
-            confirmations,
-            found,
+            has_tokens: shapes.any(|it| matches!(it.outcome, OperationOutcome::Ok(Some(_)))),
+            confirmations: Packed::default(),
+            found: Self { is_withheld: vec![false; history.row_count], ..Self::default() },
+            cores,
             held: None,
             owed: 0,
             last_release: None,
         };
-        for_each_holder(operations, |rows| {
-            scan.owed = 0;
-            scan.last_release = None;
-            for (position, index) in rows.iter().enumerate() {
-                scan.row(*index, position == 0);
-            }
-            scan.release_silently(i128::MAX);
-            let Some(held) = scan.held else { return };
-            let confirmed = &operations[held.confirmed];
-            // An expiry after the last grant of its lock would change nothing.
-            if let [_, .., (_, last)] = *scan.confirmations_until(held, i128::MAX) {
-                scan.expire_by(last, true);
-            }
-            let earliest = held.expiry.or(terms.is_leased.then(|| returned(confirmed)));
-            scan.close(earliest.unwrap_or(i128::MAX));
-        });
+        history.holders.locks().for_each(|lock| scan.lock(lock));
         scan.found
     }
 }
@@ -120,13 +109,39 @@ fn token(operation: &SourceOperation) -> Option<Token> {
 }
 
 impl Scan<'_> {
-    fn row(&mut self, index: usize, is_first: bool) {
-        let operation = &self.operations[index];
-        let detail = &self.details[index];
+    fn lock(&mut self, lock: LockRows<'_>) {
+        let (operations, row_count) = (&self.history.source.operations, self.history.row_count);
+        let confirmation = |index| {
+            let (it, detail) = operations.row(index);
+            let confirms = succeeded(&it) && (it.action.acquires() || detail.kind == Kind::Renewal);
+            confirms.then_some([returned(&it)])
+        };
+        self.confirmations = sorted(lock.rows().filter_map(confirmation)).collect();
+        for rows in lock.processes() {
+            self.owed = 0;
+            self.last_release = None;
+            for (position, index) in rows.filter(|index| *index < row_count).enumerate() {
+                let (operation, detail) = operations.row(index);
+                self.row((index, &operation, &detail), position == 0);
+            }
+            self.release_silently(i128::MAX);
+            let Some(held) = self.held else { continue };
+            // An expiry after the last grant of its lock would change nothing.
+            if let Some(last) = self.confirmations.get(self.confirmations.len() - 1)
+                && self.next_confirmation(held).is_some()
+            {
+                self.expire_by(last, true);
+            }
+            let earliest = held.expiry.or(self.terms.is_leased.then_some(held.confirmed_at));
+            self.close(earliest.unwrap_or(i128::MAX));
+        }
+    }
+
+    fn row(&mut self, row @ (index, operation, detail): Row<'_>, is_first: bool) {
         let is_expiry = operation.action == LockAction::LeaseEnded;
         match detail.kind {
             Kind::Remark => {}
-            Kind::Renewal if succeeded(operation) => self.renew(index, is_first),
+            Kind::Renewal if succeeded(operation) => self.renew(row, is_first),
             Kind::Renewal => self.owed += usize::from(is_first),
             Kind::Loss => {
                 if self.is_overtaken(operation.call.time) {
@@ -139,7 +154,7 @@ impl Scan<'_> {
                 self.expire_by(operation.call.time - 1, false);
                 self.close(operation.call.time);
             }
-            _ if operation.action == LockAction::Release => self.release(index),
+            _ if operation.action == LockAction::Release => self.release(row),
             _ if is_grant(operation) => {
                 // A repeated token shows that the hold continues.
                 let held_token = self.held.and_then(|held| held.token);
@@ -147,72 +162,68 @@ impl Scan<'_> {
                     self.release_silently(returned(operation) - 1);
                     self.expire_by(returned(operation), true);
                 }
-                self.grant(index);
+                self.grant(row);
             }
             _ => self.last_release = None,
         }
     }
 
-    /// Returns the confirmations on a hold's lock, from its own last one until `time`.
-    fn confirmations_until(&self, held: Held, time: i128) -> &[(LockId, i128)] {
-        let own = &self.operations[held.confirmed];
-        let start = self.confirmations.partition_point(|it| *it < (own.lock, returned(own)));
-        let rest = &self.confirmations[start..];
-        &rest[..rest.partition_point(|it| *it <= (own.lock, time))]
+    /// Returns the time of the confirmation of a hold's lock that follows its own last one.
+    fn next_confirmation(&self, held: Held) -> Option<i128> {
+        self.confirmations.get(self.confirmations.count_below([held.confirmed_at]) + 1)
     }
 
     /// Returns true if another client had the lock after this one's last confirmation and before
     /// `time`.
     fn is_overtaken(&self, time: i128) -> bool {
-        self.held.is_some_and(|held| self.confirmations_until(held, time - 1).len() > 1)
+        self.held.and_then(|held| self.next_confirmation(held)).is_some_and(|next| next < time)
     }
 
     /// With `ReleaseOnCancel`, client-go releases its lease and logs nothing. So a hold that shows no
     /// further sign until `time` may have ended before its lease did.
     fn release_silently(&mut self, time: i128) {
         let Some(held) = self.held else { return };
-        let [_, (_, next), ..] = *self.confirmations_until(held, time) else { return };
-        if self.details[held.confirmed].library == Some(Library::ClientGo)
+        if self.history.detail(held.confirmed).library == Some(Library::ClientGo)
             && !held.has_ended
+            && let Some(next) = self.next_confirmation(held).filter(|next| *next <= time)
             && held.expiry.is_some_and(|expiry| next < expiry)
         {
             self.found.silent_release.get_or_insert(held.confirmed);
-            let expiry = Some(returned(&self.operations[held.confirmed]));
-            self.held = Some(Held { expiry, ..held });
+            self.held = Some(Held { expiry: Some(held.confirmed_at), ..held });
         }
     }
 
-    fn grant(&mut self, index: usize) {
+    fn grant(&mut self, row @ (index, operation, detail): Row<'_>) {
         let first = Held {
-            grant: index,
+            core: Span::of(operation, index, returned(operation), i128::MAX),
             depth: 0,
             token: None,
             confirmed: index,
+            confirmed_at: returned(operation),
             length: self.terms.default,
             expiry: None,
             has_ended: false,
         };
         let held = self.held.get_or_insert(first);
         // Without nesting, a second event of a grant shows a restart or a repeated line.
-        let nests = self.terms.nests || !self.details[index].is_event;
+        let nests = self.terms.nests || !detail.is_event;
         held.depth = if nests { held.depth + 1 } else { 1 };
-        held.token = token(&self.operations[index]);
+        held.token = token(operation);
         self.last_release = None;
-        self.confirm(index);
+        self.confirm(row);
     }
 
-    fn renew(&mut self, index: usize, is_first: bool) {
-        let operation = &self.operations[index];
+    fn renew(&mut self, row @ (index, operation, detail): Row<'_>, is_first: bool) {
         match (self.held, self.last_release) {
             // A renewal that succeeds shows that the lease had not ended, however late it is.
-            (Some(_), _) => self.confirm(index),
+            (Some(_), _) => self.confirm(row),
             (None, _) if is_first && (!self.has_tokens || token(operation).is_some()) => {
-                self.found.first_renewals.push(index);
-                self.grant(index);
+                self.found.first_renewals.insert(index);
+                self.grant(row);
             }
             (None, Some(release))
-                if !self.details[index].is_event
-                    && returned(&self.operations[release]) < operation.call.time =>
+                if !detail.is_event
+                    && returned(&self.history.row(release)) < operation.call.time =>
             {
                 self.found.renewal_after_release.get_or_insert((index, release));
             }
@@ -220,11 +231,9 @@ impl Scan<'_> {
         }
     }
 
-    fn confirm(&mut self, index: usize) {
+    fn confirm(&mut self, (index, operation, detail): Row<'_>) {
         let Some(held) = &mut self.held else { return };
-        let operation = &self.operations[index];
-        let detail = &self.details[index];
-        (held.confirmed, held.has_ended) = (index, false);
+        (held.confirmed, held.confirmed_at, held.has_ended) = (index, returned(operation), false);
         held.length = detail.lease.map_or(held.length, |lease| lease.length());
         held.expiry = held.length.map(|length| {
             // An event is logged some time after the server starts the lease.
@@ -236,8 +245,8 @@ impl Scan<'_> {
 
     /// Takes a report that the hold is over. A later renewal can still contradict it.
     fn may_end(&mut self, index: usize, is_first: bool) {
-        let at = self.operations[index].call.time;
-        self.found.withheld.push(index);
+        let at = self.history.row(index).call.time;
+        self.found.is_withheld[index] = true;
         self.owed += usize::from(is_first);
         if let Some(held) = &mut self.held {
             held.expiry = Some(held.expiry.map_or(at, |expiry| expiry.min(at)));
@@ -245,9 +254,7 @@ impl Scan<'_> {
         }
     }
 
-    fn release(&mut self, index: usize) {
-        let operation = &self.operations[index];
-        let detail = &self.details[index];
+    fn release(&mut self, (index, operation, detail): Row<'_>) {
         let failed = operation.outcome == OperationOutcome::Fail;
         match failed {
             true => self.expire_by(returned(operation), true),
@@ -265,7 +272,7 @@ impl Scan<'_> {
                 self.last_release = succeeded(operation).then_some(index);
             }
             None if self.owed > 0 || detail.is_event => {
-                self.found.withheld.push(index);
+                self.found.is_withheld[index] = true;
                 self.owed = self.owed.saturating_sub(succeeded(operation).into());
             }
             None => {}
@@ -276,29 +283,23 @@ impl Scan<'_> {
     /// can run out at once.
     fn expire_by(&mut self, time: i128, guesses: bool) {
         let Some(held) = self.held else { return };
-        let confirmed = self.operations[held.confirmed];
-        let guess = (guesses && self.terms.is_leased).then(|| returned(&confirmed));
+        let guess = (guesses && self.terms.is_leased).then_some(held.confirmed_at);
         let Some(expiry) = held.expiry.or(guess).filter(|expiry| *expiry <= time) else { return };
         self.found.has_guess |= held.expiry.is_none();
         // An expiry at the instant of its grant would make the checker search for their order.
-        let is_alone = self.confirmations_until(held, expiry).len() == 1;
-        let expiry =
-            expiry + i128::from(expiry == returned(&confirmed) && is_alone && expiry < time);
+        let is_alone = self.next_confirmation(held).is_none_or(|next| next > expiry);
+        let expiry = expiry + i128::from(expiry == held.confirmed_at && is_alone && expiry < time);
+        let confirmed = self.history.row(held.confirmed);
         let call = SourceEvent { time: expiry, ..confirmed.call };
-        self.found.added.push(SourceOperation {
-            action: LockAction::LeaseEnded,
-            outcome: OperationOutcome::Ok(None),
-            call,
-            end: Some(call),
-            ..confirmed
-        });
+        let (action, outcome) = (LockAction::LeaseEnded, OperationOutcome::Ok(None));
+        let added = SourceOperation { action, outcome, call, end: Some(call), ..confirmed };
+        self.found.added.push(added, Detail::default());
         self.owed += held.depth;
         self.close(expiry);
     }
 
     fn close(&mut self, end: i128) {
-        let Some(Held { grant, .. }) = self.held.take() else { return };
-        let start = returned(&self.operations[grant]);
-        self.found.cores.push(Span::of(&self.operations[grant], grant, start, end));
+        let Some(Held { core, .. }) = self.held.take() else { return };
+        (self.cores)(Span { end: end.max(core.start), ..core });
     }
 }

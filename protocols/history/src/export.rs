@@ -11,7 +11,8 @@ impl RecordedHistory {
     /// Returns the history for a timeline. Its clients and locks are those that
     /// [`with_own_names`](Self::with_own_names) translates.
     pub fn timeline(&self) -> History {
-        retimed(&self.for_monitors(), &self.timeline_nanos())
+        let seen = (0..self.row_count).filter_map(|index| self.as_seen(index));
+        retimed(self.history_of(seen), &self.timeline_nanos())
     }
 
     /// Converts the time of a verdict to the scale of [`timeline`](Self::timeline).
@@ -21,19 +22,19 @@ impl RecordedHistory {
 
     /// Dates count from the first event. Times without a unit become one millisecond per event.
     fn timeline_nanos(&self) -> Vec<u64> {
-        let first = self.times.first().and_then(|time| self.clock.to_nanos(*time));
+        let first = self.times().get(0).and_then(|time| self.clock.to_nanos(time));
         let origin = first.filter(|_| self.clock.is_date()).unwrap_or_default();
-        let nanos = self.times.iter().zip(0..).map(|(time, rank)| {
-            self.clock.to_nanos(*time).map_or(rank * i128::from(NANOS_PER_RANK), |it| it - origin)
+        let nanos = self.times().iter().zip(0..).map(|(time, rank)| {
+            self.clock.to_nanos(time).map_or(rank * i128::from(NANOS_PER_RANK), |it| it - origin)
         });
         strictly_increasing(nanos)
     }
 
     /// Returns the first `events` calls and returns as JSON lines, with times in nanoseconds.
     pub fn prefix_as_json_lines(&self, events: usize) -> String {
-        let nanos = |time: &i128| self.clock.to_nanos(*time).unwrap_or(Clock::ticks(*time));
-        let nanos = strictly_increasing(self.times.iter().map(nanos));
-        let prefix = retimed(&self.for_checker().first_events(events), &nanos);
+        let nanos = |time| self.clock.to_nanos(time).unwrap_or(Clock::ticks(time));
+        let nanos = strictly_increasing(self.times().iter().map(nanos));
+        let prefix = retimed(self.for_checker().first_events(events), &nanos);
         prefix.operations.iter().map(|operation| self.json_line(operation)).collect()
     }
 
@@ -72,8 +73,7 @@ impl RecordedHistory {
     }
 }
 
-fn retimed(ranked: &History, nanos: &[u64]) -> History {
-    let mut history = ranked.clone();
+fn retimed(mut history: History, nanos: &[u64]) -> History {
     for operation in &mut history.operations {
         operation.called = nanos[rank_of(operation.called)];
         operation.returned = operation.returned.map(|time| nanos[rank_of(time)]);

@@ -7,7 +7,7 @@
 //! its critical section, whatever the outcome.
 
 use crate::columns::normalized;
-use crate::details::Detail;
+use crate::recorded::RecordedHistory;
 use crate::source::SourceOperation;
 use locklab_core::spec::linearizable::{LockAction, OperationOutcome};
 
@@ -22,39 +22,29 @@ pub(crate) fn is_unrelated(error: &str) -> bool {
         && !NOT_THE_HOLDER.split_whitespace().any(|phrase| error.contains(phrase))
 }
 
-/// Returns those of the operations at `indices` that the linearizability checker gets, in order.
-pub(crate) fn evidence(
-    operations: &[SourceOperation],
-    details: &[Detail],
-    mut indices: Vec<usize>,
-) -> Vec<usize> {
-    let is_failed_release = |it: &SourceOperation| {
-        (it.action, it.outcome) == (LockAction::Release, OperationOutcome::Fail)
-    };
-    if !operations.iter().any(is_failed_release) {
-        return indices;
-    }
-    indices.sort_by_key(|at| {
-        (operations[*at].process, operations[*at].lock, operations[*at].call.time)
-    });
-    let mut kept = Vec::new();
-    // The client and the lock, while the next call that does not fail is a release.
-    let mut retrying = None;
-    for index in indices.into_iter().rev() {
-        let operation = &operations[index];
-        let caller = Some((operation.process, operation.lock));
-        if is_failed_release(operation)
-            && (retrying == caller || details[index].has_unrelated_error)
-        {
-            continue;
+impl RecordedHistory {
+    /// Withholds the failed releases that are no evidence from the linearizability checker.
+    pub(crate) fn withhold_failed_releases(&mut self) {
+        const FAILED_RELEASE: (LockAction, OperationOutcome) =
+            (LockAction::Release, OperationOutcome::Fail);
+        if self.source.operations.shapes().all(|it| (it.action, it.outcome) != FAILED_RELEASE) {
+            return;
         }
-        kept.push(index);
-        if operation.outcome != OperationOutcome::Fail {
-            let is_release = operation.action == LockAction::Release;
-            retrying =
-                caller.filter(|_| is_release && operation.outcome != OperationOutcome::Unknown);
+        for rows in self.holders.all() {
+            // True while the next call that does not fail is a release.
+            let mut is_retrying = false;
+            for index in rows.rev() {
+                let Some(SourceOperation { action, outcome, .. }) = self.as_evidence(index) else {
+                    continue;
+                };
+                if (action, outcome) == FAILED_RELEASE {
+                    self.expiries.is_withheld[index] =
+                        is_retrying || self.detail(index).has_unrelated_error;
+                } else if outcome != OperationOutcome::Fail {
+                    is_retrying =
+                        action == LockAction::Release && outcome != OperationOutcome::Unknown;
+                }
+            }
         }
     }
-    kept.sort_unstable();
-    kept
 }

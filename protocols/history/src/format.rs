@@ -4,6 +4,7 @@ use crate::columns::normalized;
 use crate::json_records::json_records;
 use crate::reading::{ReadOptions, Reading};
 use crate::source::{SourceError, SourceHistory};
+use crate::text::{Text, Window};
 use crate::{jepsen, json, log, table};
 use std::fmt;
 
@@ -42,11 +43,19 @@ enum Syntax {
     Lines,
 }
 
+/// Returns the lines that are not comments, without the brackets that they begin with.
+fn code(text: &str) -> impl Iterator<Item = &str> {
+    let is_opening = |sign: char| sign.is_whitespace() || matches!(sign, '[' | '(' | '\0');
+    let code = text.lines().map(move |line| line.trim_start_matches(is_opening));
+    code.filter(|line| !line.is_empty() && !line.starts_with(';'))
+}
+
 impl Syntax {
-    fn of(text: &str) -> Self {
-        let is_opening = |sign: char| sign.is_whitespace() || matches!(sign, '[' | '(' | '\0');
-        let code = text.lines().map(|line| line.trim_start_matches(is_opening));
-        let mut code = code.filter(|line| !line.is_empty() && !line.starts_with(';'));
+    fn of(text: &dyn Text) -> Self {
+        /// The bytes of code that decide. The whole file may be one line.
+        const ENOUGH: usize = 1 << 16;
+        let start = Window::until(text, |text| code(text).map(str::len).sum::<usize>() >= ENOUGH);
+        let mut code = code(start.text());
         let Some(first) = code.next() else { return Self::Json };
         if let Some(object) = first.strip_prefix('{') {
             let key = Some(object.trim_start()).filter(|key| !key.is_empty()).or(code.next());
@@ -63,18 +72,20 @@ impl Syntax {
 
 impl Format {
     /// Recognises the format of a text. What is nothing else is taken for a table.
-    pub(crate) fn detect(text: &str, options: &ReadOptions) -> Self {
+    pub(crate) fn detect(text: &dyn Text, options: &ReadOptions) -> Self {
         match Syntax::of(text) {
             Syntax::Json => Self::of_json(text),
             Syntax::Edn => Self::Edn,
             Syntax::Lines if jepsen::is_text(text) => Self::Edn,
             Syntax::Lines if table::has_header(text, &options.columns) => Self::Csv,
-            Syntax::Lines if log::has_events(text, &options.events) => Self::Log,
+            Syntax::Lines if text.blocks().any(|it| log::has_events(&it, &options.events)) => {
+                Self::Log
+            }
             Syntax::Lines => Self::Csv,
         }
     }
 
-    fn of_json(text: &str) -> Self {
+    fn of_json(text: &dyn Text) -> Self {
         let Some(Ok((_, fields))) = json_records(text).next() else { return Self::Json };
         let names = || fields.iter().map(|(name, _)| name.as_str());
         let has = |wanted: &str| names().any(|name| normalized(name) == wanted);
@@ -94,7 +105,7 @@ impl Format {
 
     pub(crate) fn parse(
         self,
-        text: &str,
+        text: &dyn Text,
         reading: &mut Reading<'_>,
     ) -> Result<SourceHistory, SourceError> {
         match self {
@@ -103,7 +114,9 @@ impl Format {
             Self::Porcupine => json::parse_porcupine(text, reading),
             Self::Edn => match Syntax::of(text) {
                 Syntax::Json => jepsen::parse_json(text, reading),
-                Syntax::Lines if jepsen::is_text(text) => jepsen::parse_text(text, reading),
+                Syntax::Lines if jepsen::is_text(text) => {
+                    jepsen::parse_text(&text.whole(), reading)
+                }
                 Syntax::Lines | Syntax::Edn => jepsen::parse_edn(text, reading),
             },
         }

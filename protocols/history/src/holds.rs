@@ -3,11 +3,14 @@
 //! This is the clients' view, so the length of the lease plays no part in it. A wrong lease can
 //! therefore never hide two holders.
 
-use crate::details::{Detail, Kind, for_each_holder, is_grant, returned, succeeded};
+use crate::details::{Detail, Kind, is_grant, returned, succeeded};
 use crate::overlap::Span;
+use crate::recorded::RecordedHistory;
 use crate::source::SourceOperation;
+use crate::store::{LockRows, Map};
 use locklab_contract::id::Owner;
 use locklab_core::spec::linearizable::{LockAction, OperationOutcome};
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 /// A time, with the index of the row that shows it.
@@ -28,6 +31,10 @@ enum State {
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Hold {
+    /// Its position among the holds of its lock, by process and then by time.
+    pub(crate) order: usize,
+    /// The operation of its first sign.
+    grant: SourceOperation,
     /// The first and the last sign that the client acted as the holder.
     pub(crate) first: Sign,
     pub(crate) last: Sign,
@@ -41,34 +48,38 @@ pub(crate) struct Hold {
 }
 
 impl Hold {
-    pub(crate) fn certain(&self, id: usize, operations: &[SourceOperation]) -> Option<Span> {
-        let grant = &operations[self.first.row];
-        self.is_certain.then(|| Span::of(grant, id, self.first.time, self.last.time))
+    pub(crate) fn certain(&self) -> Option<Span> {
+        self.is_certain
+            .then(|| Span::of(&self.grant, self.first.row, self.first.time, self.last.time))
     }
 
-    pub(crate) fn possible(&self, id: usize, operations: &[SourceOperation]) -> Span {
+    pub(crate) fn possible(&self) -> Span {
         let start = self.ungranted_since.unwrap_or(self.first.time);
         let end = self.until.unwrap_or(i128::MAX).max(self.last.time);
-        Span::of(&operations[self.first.row], id, start, end)
+        Span::of(&self.grant, self.first.row, start, end)
     }
 }
 
-#[derive(Default)]
-pub(crate) struct Holds {
-    pub(crate) all: Vec<Hold>,
-    /// The first hold that its client released only after it had acquired the lock again.
-    pub(crate) doubled: Option<usize>,
+/// Finds holds. They are too many to keep, so each is passed on when it has ended.
+pub(crate) struct Holds<'a> {
+    history: &'a RecordedHistory,
+    nests: bool,
+    /// The time of the first row of each process.
+    starts: OnceCell<BTreeMap<Owner, i128>>,
+    /// The first sign of the first hold that its client released only after it had acquired the lock
+    /// again.
+    pub(crate) doubled: Option<Sign>,
     /// True if a client released a lock that it had not acquired.
     pub(crate) has_foreign_release: bool,
 }
 
-struct Scan<'a> {
-    operations: &'a [SourceOperation],
-    details: &'a [Detail],
-    nests: bool,
-    holds: Holds,
+struct Scan<'a, 'h> {
+    holds: &'a mut Holds<'h>,
+    visit: &'a mut dyn FnMut(&Hold),
+    /// The number of holds of the lock so far.
+    count: usize,
     /// The holds of this process that await a release, innermost last.
-    stack: Vec<usize>,
+    stack: Vec<Hold>,
     /// The time of the process's previous row.
     previous: i128,
     /// True after a release that did not succeed, which the client may repeat.
@@ -77,116 +88,157 @@ struct Scan<'a> {
     released: i128,
 }
 
-impl Holds {
-    /// With `nests`, a holder that acquires again keeps its first hold.
-    pub(crate) fn find(operations: &[SourceOperation], details: &[Detail], nests: bool) -> Self {
-        let mut holds = Self::default();
-        for_each_holder(operations, |rows| {
-            let mut scan = Scan {
-                operations,
-                details,
-                nests,
-                holds: std::mem::take(&mut holds),
-                stack: Vec::new(),
-                previous: i128::MIN,
-                may_retry: false,
-                released: i128::MIN,
-            };
-            rows.iter().for_each(|row| scan.row(*row));
-            holds = scan.holds;
-        });
-        holds.end_at_restarts(operations);
-        holds
+/// A row, with its index.
+struct Row {
+    index: usize,
+    operation: SourceOperation,
+    detail: Detail,
+}
+
+impl Row {
+    fn called(&self) -> Sign {
+        Sign { time: self.operation.call.time, row: self.index }
     }
 
-    /// A client's earlier incarnation has ended when a later one appears.
-    fn end_at_restarts(&mut self, operations: &[SourceOperation]) {
-        let mut starts: BTreeMap<Owner, i128> = BTreeMap::new();
-        for operation in operations {
-            let start = starts.entry(operation.process).or_insert(i128::MAX);
-            *start = operation.call.time.min(*start);
-        }
-        for hold in self.all.iter_mut().filter(|hold| hold.until.is_none()) {
-            let process = operations[hold.first.row].process;
-            let next = starts.range(process..).nth(1);
-            let next = next.filter(|(next, _)| next.client == process.client);
-            hold.until = next.map(|(_, start)| *start).filter(|start| *start >= hold.last.time);
-        }
+    fn returned(&self) -> Sign {
+        Sign { time: returned(&self.operation), row: self.index }
     }
 }
 
-impl Scan<'_> {
-    fn row(&mut self, row: usize) {
-        let operation = &self.operations[row];
-        match self.details[row].kind {
+impl<'h> Holds<'h> {
+    /// With `nests`, a holder that acquires again keeps its first hold.
+    pub(crate) fn new(history: &'h RecordedHistory, nests: bool) -> Self {
+        Self { history, nests, starts: OnceCell::new(), doubled: None, has_foreign_release: false }
+    }
+
+    /// Visits the holds of a lock.
+    pub(crate) fn for_each(&mut self, lock: LockRows<'_>, visit: &mut dyn FnMut(&Hold)) {
+        let (operations, never) = (&self.history.source.operations, i128::MIN);
+        let mut scan = Scan {
+            holds: self,
+            visit,
+            count: 0,
+            stack: Vec::new(),
+            previous: never,
+            may_retry: false,
+            released: never,
+        };
+        for rows in lock.processes() {
+            (scan.previous, scan.may_retry, scan.released) = (never, false, never);
+            for index in rows {
+                let (operation, detail) = operations.row(index);
+                scan.row(&Row { index, operation, detail });
+            }
+            while !scan.stack.is_empty() {
+                scan.close();
+            }
+        }
+    }
+
+    /// Returns the holds from which two spans of one lock were made.
+    pub(crate) fn of(&mut self, pair: [Span; 2]) -> [Hold; 2] {
+        let (history, mut found) = (self.history, [None; 2]);
+        let is_theirs = |row: usize| history.row(row).lock == pair[0].lock;
+        for lock in history.holders.locks().filter(|it| it.rows().next().is_some_and(is_theirs)) {
+            self.for_each(lock, &mut |hold| {
+                if let Some(at) = pair.iter().position(|span| span.id == hold.first.row) {
+                    found[at] = Some(*hold);
+                }
+            });
+        }
+        found.map(|hold| hold.expect("the same rows give the same holds"))
+    }
+
+    /// Returns the time at which the next incarnation of a client appears. The earlier one has ended
+    /// by then.
+    fn restart_of(&self, process: Owner) -> Option<i128> {
+        let starts = self.starts.get_or_init(|| {
+            let mut starts = Map::default();
+            for operation in self.history.rows() {
+                let start = starts.entry(operation.process).or_insert(i128::MAX);
+                *start = operation.call.time.min(*start);
+            }
+            starts.into_iter().collect()
+        });
+        let (next, start) = starts.range(process..).nth(1)?;
+        (next.client == process.client).then_some(*start)
+    }
+}
+
+impl Scan<'_, '_> {
+    fn row(&mut self, row: &Row) {
+        match row.detail.kind {
             Kind::Renewal => self.renew(row),
             Kind::Loss => self.lose(row),
-            _ if operation.action == LockAction::Release => self.release(row),
-            _ if is_grant(operation) => self.grant(row),
+            _ if row.operation.action == LockAction::Release => self.release(row),
+            _ if is_grant(&row.operation) => self.grant(row),
             _ => return,
         }
-        self.previous = operation.call.time;
-    }
-
-    fn called(&self, row: usize) -> Sign {
-        Sign { time: self.operations[row].call.time, row }
-    }
-
-    fn innermost(&mut self) -> Option<&mut Hold> {
-        self.stack.last().map(|index| &mut self.holds.all[*index])
+        self.previous = row.operation.call.time;
     }
 
     /// The innermost hold, unless the client has replaced it.
     fn current(&mut self) -> Option<&mut Hold> {
-        self.innermost().filter(|hold| hold.state != State::Replaced)
+        self.stack.last_mut().filter(|hold| hold.state != State::Replaced)
     }
 
-    fn open(&mut self, first: Sign, ungranted_since: Option<i128>, is_certain: bool) {
-        let state = State::Open;
-        self.stack.push(self.holds.all.len());
-        self.holds.all.push(Hold {
+    fn open(&mut self, row: &Row, first: Sign, ungranted_since: Option<i128>, is_certain: bool) {
+        self.stack.push(Hold {
+            order: self.count,
+            grant: row.operation,
             first,
             last: first,
             ungranted_since,
             until: None,
             is_certain,
-            state,
+            state: State::Open,
         });
+        self.count += 1;
         self.may_retry = false;
     }
 
-    fn grant(&mut self, row: usize) {
-        while self.innermost().is_some_and(|hold| hold.state == State::Lost) {
-            self.stack.pop();
+    /// Passes on the innermost hold.
+    fn close(&mut self) {
+        let Some(hold) = self.stack.last_mut() else { return };
+        if hold.until.is_none() {
+            let restart = self.holds.restart_of(hold.grant.process);
+            hold.until = restart.filter(|start| *start >= hold.last.time);
         }
-        let time = returned(&self.operations[row]);
-        let nests = self.nests;
+        (self.visit)(hold);
+        self.stack.pop();
+    }
+
+    fn grant(&mut self, row: &Row) {
+        while self.stack.last().is_some_and(|hold| hold.state == State::Lost) {
+            self.close();
+        }
+        let nests = self.holds.nests;
         match self.current() {
             // It ended when a renewal failed.
-            Some(hold) if hold.until.is_some() && !nests => _ = self.stack.pop(),
+            Some(hold) if hold.until.is_some() && !nests => self.close(),
             Some(hold) if !nests => {
-                hold.until = Some(time);
+                hold.until = Some(row.returned().time);
                 hold.state = State::Replaced;
             }
             _ => {}
         }
-        self.open(Sign { time, row }, None, true);
+        self.open(row, row.returned(), None, true);
     }
 
-    fn renew(&mut self, row: usize) {
-        let operation = &self.operations[row];
+    fn renew(&mut self, row: &Row) {
+        let operation = &row.operation;
         let is_ok = succeeded(operation);
         let failed = operation.outcome == OperationOutcome::Fail;
-        let sign = if is_ok { Sign { time: returned(operation), row } } else { self.called(row) };
+        let sign = if is_ok { row.returned() } else { row.called() };
         if self.current().is_none() {
             // A renewal from another thread can cross the release.
             let is_first = self.previous == i128::MIN;
             if !is_first && (failed || operation.call.time <= self.released) {
                 return;
             }
-            self.open(sign, Some(self.previous), is_ok);
+            self.open(row, sign, Some(self.previous), is_ok);
         }
-        let is_refused = failed && !self.details[row].has_unrelated_error;
+        let is_refused = failed && !row.detail.has_unrelated_error;
         if let Some(hold) = self.current().filter(|hold| !failed || hold.state == State::Open) {
             hold.last = sign;
             hold.until = is_refused.then(|| returned(operation));
@@ -194,25 +246,19 @@ impl Scan<'_> {
         }
     }
 
-    fn lose(&mut self, row: usize) {
-        let sign = self.called(row);
+    fn lose(&mut self, row: &Row) {
         if self.previous == i128::MIN {
-            self.open(sign, Some(i128::MIN), false);
+            self.open(row, row.called(), Some(i128::MIN), false);
         }
-        for index in self.stack.iter().rev() {
-            let hold = &mut self.holds.all[*index];
-            if hold.state != State::Open {
-                break;
-            }
-            hold.last = sign;
-            hold.until = Some(returned(&self.operations[row]));
+        for hold in self.stack.iter_mut().rev().take_while(|hold| hold.state == State::Open) {
+            hold.last = row.called();
+            hold.until = Some(row.returned().time);
             hold.state = State::Lost;
         }
     }
 
-    fn release(&mut self, row: usize) {
-        let operation = &self.operations[row];
-        let sign = self.called(row);
+    fn release(&mut self, row: &Row) {
+        let (operation, sign) = (&row.operation, row.called());
         self.released = returned(operation);
         if std::mem::replace(&mut self.may_retry, !succeeded(operation)) {
             return;
@@ -220,18 +266,18 @@ impl Scan<'_> {
         if self.stack.is_empty() && succeeded(operation) {
             self.holds.has_foreign_release = true;
             // With a call and a return, the checker reports it instead.
-            if self.details[row].is_event {
-                self.open(sign, Some(self.previous), false);
+            if row.detail.is_event {
+                self.open(row, sign, Some(self.previous), false);
             }
         }
-        let Some(index) = self.stack.pop() else { return };
-        let hold = &mut self.holds.all[index];
+        let Some(hold) = self.stack.last_mut() else { return };
         hold.until = Some(sign.time);
         match hold.state {
             State::Open => hold.last = sign,
             // The client may have worked on until now, or may only be cleaning up.
             State::Lost => {}
-            State::Replaced => _ = self.holds.doubled.get_or_insert(index),
+            State::Replaced => _ = self.holds.doubled.get_or_insert(hold.first),
         }
+        self.close();
     }
 }

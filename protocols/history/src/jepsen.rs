@@ -2,15 +2,14 @@
 //!
 //! Each form is rewritten as EDN, so that one reader pairs the events and finds their owners.
 
-mod failed;
 mod log;
-mod tokens;
 
 use crate::columns::normalized;
 use crate::json_records::{JsonFields, json_records};
 use crate::reading::Reading;
 use crate::source::{SourceError, SourceHistory};
-use crate::table;
+use crate::text::Text;
+use crate::{edn, table};
 use serde_json::Value;
 
 /// Returns true if these are the keys or columns of Jepsen's events.
@@ -21,22 +20,28 @@ pub(crate) fn has_event_keys<'a>(names: impl Iterator<Item = &'a str>) -> bool {
 }
 
 /// Returns true for a table of events, and for a text with lines of events.
-pub(crate) fn is_text(text: &str) -> bool {
-    table_delimiter(text).is_some() || log::has_events(text)
+pub(crate) fn is_text(text: &dyn Text) -> bool {
+    table_delimiter(&text.head(1)).is_some() || text.blocks().any(|it| log::has_events(&it))
 }
 
 pub(crate) fn parse_edn(
-    text: &str,
+    text: &dyn Text,
     reading: &mut Reading<'_>,
 ) -> Result<SourceHistory, SourceError> {
-    failed::parse(text, reading)
+    let Reading { options, times, labels, .. } = reading;
+    let source = edn::parse_edn(text, &mut |time| times.parse(time), &mut |fields, has_lock| {
+        labels.of(fields, has_lock, &options.columns)
+    });
+    let located =
+        |it: edn::EdnError| SourceError { line: it.line, message: it.problem.to_string() };
+    reading.name_locks(source.map_err(located)?)
 }
 
 pub(crate) fn parse_json(
-    text: &str,
+    text: &dyn Text,
     reading: &mut Reading<'_>,
 ) -> Result<SourceHistory, SourceError> {
-    parse_edn(&records_as_edn(json_records(text))?, reading)
+    parse_edn(&&*records_as_edn(json_records(text))?, reading)
 }
 
 pub(crate) fn parse_text(
@@ -44,10 +49,10 @@ pub(crate) fn parse_text(
     reading: &mut Reading<'_>,
 ) -> Result<SourceHistory, SourceError> {
     if let Some(delimiter) = table_delimiter(text) {
-        return parse_edn(&records_as_edn(table_records(text, delimiter))?, reading);
+        return parse_edn(&&*records_as_edn(table_records(text, delimiter))?, reading);
     }
     let (edn, skipped) = log::as_edn(text)?;
-    let mut source = parse_edn(&edn, reading)?;
+    let mut source = parse_edn(&&*edn, reading)?;
     if skipped > 0 {
         source.notes.push(format!("lines that are not events were skipped: {skipped}"));
     }

@@ -5,6 +5,7 @@ use crate::json_records::{JsonFields, json_records};
 use crate::porcupine;
 use crate::reading::Reading;
 use crate::source::{SourceError, SourceHistory};
+use crate::text;
 use serde::Deserialize;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{self, MapAccess, SeqAccess, Visitor};
@@ -41,18 +42,20 @@ pub(crate) fn object(text: &str) -> Option<Fields<'_>> {
     serde_json::from_str(text).ok()
 }
 
-/// Returns the records in an object. A stream from Loki's API has several, as `[time, line]`.
-pub(crate) fn entries(mut fields: Fields<'_>) -> Vec<Fields<'_>> {
+/// Visits the records in an object. A stream from Loki's API has several, as `[time, line]`.
+pub(crate) fn try_for_each_entry<'a, E>(
+    mut fields: Fields<'a>,
+    mut visit: impl FnMut(Fields<'a>) -> Result<(), E>,
+) -> Result<(), E> {
     let at = fields.0.iter().position(|(name, value)| name == "values" && value.starts_with("[["));
     let lines = at.and_then(|at| serde_json::from_str::<Vec<Vec<Value>>>(&fields.0[at].1).ok());
-    let Some((at, lines)) = at.zip(lines) else { return vec![fields] };
+    let Some((at, lines)) = at.zip(lines) else { return visit(fields) };
     fields.0.remove(at);
-    let entry = |line: Vec<Value>| {
+    lines.into_iter().try_for_each(|line| {
         let own = ["time", "message"].into_iter().zip(line);
         let own = own.map(|(name, value)| (name.into(), text_of(value).into()));
-        Fields(own.chain(fields.0.iter().cloned()).collect())
-    };
-    lines.into_iter().map(entry).collect()
+        visit(Fields(own.chain(fields.0.iter().cloned()).collect()))
+    })
 }
 
 impl<'de> Deserialize<'de> for Fields<'de> {
@@ -143,20 +146,23 @@ impl<'de> Visitor<'de> for Text<'de> {
 
 /// Reads Porcupine's operations, with the fields that its reader ignores.
 pub(crate) fn parse_porcupine(
-    text: &str,
+    text: &dyn text::Text,
     reading: &mut Reading<'_>,
 ) -> Result<SourceHistory, SourceError> {
-    let source = porcupine::parse_porcupine(text, &mut |time| reading.times.parse(time))?;
+    let mut source = porcupine::parse_porcupine(text, &mut |time| reading.times.parse(time))?;
     let is_ignored = |name: &str| {
         let mut ignored = source.ignored_fields.iter();
         ignored.any(|it| name.get(..it.len()).is_some_and(|start| start.eq_ignore_ascii_case(it)))
     };
-    let mut records = json_records(text).take_while(|_| !source.ignored_fields.is_empty());
-    for operation in &source.operations {
-        let fields = records.next().transpose()?.map(|it| flattened(it.1)).unwrap_or_default();
-        let fields = fields.into_iter().filter(|(name, _)| is_ignored(name));
-        let fields = Vec::from_iter(fields.map(|(name, value)| (name, text_of(value))));
-        reading.push_unread(&fields, !source.locks[&operation.lock].is_empty());
+    if !source.ignored_fields.is_empty() {
+        let mut records = json_records(text).map_while(Result::ok);
+        source.operations.update(|_, operation, detail| {
+            let fields = records.next().map(|it| flattened(it.1)).unwrap_or_default();
+            let fields = fields.into_iter().filter(|(name, _)| is_ignored(name));
+            let fields = Vec::from_iter(fields.map(|(name, value)| (name, text_of(value))));
+            let has_lock = !source.locks[&operation.lock].is_empty();
+            detail.labels = reading.labels.of(&fields, has_lock, &reading.options.columns);
+        });
     }
     reading.name_locks(source)
 }
@@ -195,8 +201,8 @@ fn text_of(value: Value) -> String {
 
 /// If the text is one object around a list of objects, such as `{"history": [...]}`, returns the
 /// list's key and the list, on its original lines.
-pub(crate) fn unwrapped(text: &str) -> Option<(String, String)> {
-    if !text.trim_start().starts_with('{') {
+pub(crate) fn unwrapped(text: &dyn text::Text) -> Option<(String, String)> {
+    if text.first_sign() != Some('{') {
         return None;
     }
     let mut records = json_records(text);
@@ -206,6 +212,7 @@ pub(crate) fn unwrapped(text: &str) -> Option<(String, String)> {
     let is_list = |value: &Value| value.get(0).is_some_and(Value::is_object);
     let mut lists = flattened(fields).into_iter().filter(|(_, value)| is_list(value));
     let (path, list) = lists.next().filter(|_| lists.next().is_none() && !is_record)?;
+    let text = text.whole();
     let (start, length) = text.match_indices('[').find_map(|(start, _)| {
         let mut values = Deserializer::from_str(&text[start..]).into_iter::<Value>();
         (values.next()?.ok()? == list).then(|| (start, values.byte_offset()))

@@ -1,13 +1,12 @@
 //! The lease of a grant or a renewal, as a row or the user states it.
 
 use crate::columns::{is_among, unit, words};
-use crate::details::Detail;
-use crate::source::SourceOperation;
+use crate::store::Operations;
 use crate::time::{Clock, TimeReader, parse_number};
 use locklab_contract::text::parse_duration;
 use std::time::Duration;
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum Lease {
     Nanos(i128),
     /// A number without a unit.
@@ -50,6 +49,22 @@ impl Lease {
         }
     }
 
+    pub(crate) fn number(self) -> i128 {
+        match self {
+            Self::Nanos(it) | Self::Number(it) | Self::Until(it) | Self::Length(it) => it,
+            Self::Unknown => 0,
+        }
+    }
+
+    #[inline(always)]
+    pub(crate) fn with_number(mut self, number: i128) -> Self {
+        match &mut self {
+            Self::Nanos(it) | Self::Number(it) | Self::Until(it) | Self::Length(it) => *it = number,
+            Self::Unknown => {}
+        }
+        self
+    }
+
     pub(crate) fn length(self) -> Option<i128> {
         if let Self::Length(length) = self { Some(length) } else { None }
     }
@@ -72,17 +87,19 @@ fn duration(text: &str) -> Option<Duration> {
 /// Converts each lease to a length, with `default` for the rows that have no usable one. Returns a
 /// note if a stated lease could not be used.
 pub(crate) fn resolve(
-    operations: &[SourceOperation],
-    details: &mut [Detail],
+    operations: &mut Operations,
     clock: Clock,
     default: Option<i128>,
 ) -> Option<String> {
+    if default.is_none() && operations.shapes().all(|shape| shape.detail.lease.is_none()) {
+        return None;
+    }
     let mut unusable = None;
-    for (operation, detail) in operations.iter().zip(details) {
+    operations.update(|_, operation, detail| {
         let called = operation.call.time;
         let length = match detail.lease {
             // A renewal without a lease repeats that of its grant.
-            None if !operation.action.acquires() => continue,
+            None if !operation.action.acquires() => return,
             None | Some(Lease::Unknown) => None,
             Some(Lease::Length(length)) => Some(length),
             Some(Lease::Nanos(nanos)) => clock.length(nanos),
@@ -96,7 +113,7 @@ pub(crate) fn resolve(
         }
         detail.lease =
             length.or(default).map(Lease::Length).or(detail.lease.map(|_| Lease::Unknown));
-    }
+    });
     unusable.map(|line| {
         format!(
             "the lease on line {line} cannot be compared with the times, so it is unknown; give \

@@ -8,13 +8,14 @@ pub(crate) mod collector;
 pub(crate) mod record;
 
 use crate::json::{self, Fields};
-use crate::json_records::JsonRecords;
+use crate::json_records::{Place, Unfinished};
 use crate::messages::{self, EventPattern};
 use crate::problem::Problem;
 use crate::reading::Reading;
 use crate::rows::Rows;
 use crate::rows::unread::Resemblance;
 use crate::source::{SourceError, SourceHistory};
+use crate::text::{Text, Window};
 use collector::{Line, Origin};
 use record::{Record, plain};
 
@@ -31,32 +32,62 @@ pub(crate) fn has_events(text: &str, patterns: &[EventPattern]) -> bool {
     })
 }
 
-pub(crate) fn parse(text: &str, reading: &mut Reading<'_>) -> Result<SourceHistory, SourceError> {
-    let mut rows = Rows::default();
-    let mut records = JsonRecords::<Fields<'_>>::new(text);
+pub(crate) fn parse(
+    text: &dyn Text,
+    reading: &mut Reading<'_>,
+) -> Result<SourceHistory, SourceError> {
+    let (mut rows, mut window, mut place) = (Rows::default(), Window::new(text), Place::START);
     loop {
-        let start = records.clone();
-        if records.is_at_json() {
-            match records.next() {
-                None => break,
-                Some(Ok((line, fields))) => {
-                    for fields in json::entries(fields) {
-                        let pushed = rows.push_record(line, fields, &Origin::default(), reading);
-                        pushed.map_err(|it| it.at(line))?;
-                    }
-                    continue;
-                }
-                Some(Err(error)) if start.is_at_array() => return Err(error),
-                Some(Err(error)) => rows.reject_unless_log(error),
+        let (after, entry) = match next_entry(place, &window) {
+            Ok(Some(next)) => next,
+            Ok(None) => return rows.finish(reading),
+            Err(Unfinished) => {
+                place.read_on(&mut window);
+                continue;
             }
-            records = start;
+        };
+        place = after;
+        match entry {
+            Entry::Object(line, fields) => {
+                let mut push = |it| rows.push_record(line, it, &Origin::default(), reading);
+                json::try_for_each_entry(fields, &mut push).map_err(|it| it.at(line))?;
+            }
+            Entry::Line(line, text, error) => {
+                error.into_iter().for_each(|error| rows.reject_unless_log(error));
+                let plain = plain(text);
+                let pushed = rows.push_line(line, Line::parse(&plain, Origin::default()), reading);
+                pushed.map_err(|problem| located(&problem, line, text))?;
+            }
+            Entry::BrokenArray(error) => return Err(error),
         }
-        let Some((line, text)) = records.take_line() else { break };
-        let plain = plain(text);
-        let pushed = rows.push_line(line, Line::parse(&plain, Origin::default()), reading);
-        pushed.map_err(|problem| located(&problem, line, text))?;
     }
-    rows.finish(reading)
+}
+
+enum Entry<'a> {
+    Object(usize, Fields<'a>),
+    /// A line of text, with its error if it begins like JSON.
+    Line(usize, &'a str, Option<SourceError>),
+    BrokenArray(SourceError),
+}
+
+/// Returns the entry at a place, and the place after it.
+fn next_entry<'a>(
+    mut start: Place,
+    window: &'a Window<'_>,
+) -> Result<Option<(Place, Entry<'a>)>, Unfinished> {
+    let (mut place, mut failure) = (start, None);
+    if start.is_at_json(window)? {
+        match place.take_record(window)? {
+            None => return Ok(None),
+            Some(Ok((line, fields))) => return Ok(Some((place, Entry::Object(line, fields)))),
+            Some(Err(error)) if start.is_at_array(window) => {
+                return Ok(Some((place, Entry::BrokenArray(error))));
+            }
+            Some(Err(error)) => failure = Some(error),
+        }
+    }
+    let line = start.take_line(window)?;
+    Ok(line.map(|(line, text)| (start, Entry::Line(line, text, failure))))
 }
 
 /// Adds the column to the error about a timestamp, which no field of a line names.

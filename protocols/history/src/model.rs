@@ -1,7 +1,10 @@
 //! The sequential lock against which a history is checked.
 
+use crate::recorded::RecordedHistory;
 use locklab_contract::contract::{Mode, Sharing};
-use locklab_core::spec::linearizable::{History, LockSemantics, MutexSemantics, OperationOutcome};
+use locklab_core::spec::linearizable::{
+    LockAction, LockSemantics, MutexSemantics, OperationOutcome,
+};
 use std::fmt;
 
 /// A lock model, and why it was applied. It displays as a sentence for the user.
@@ -18,11 +21,12 @@ impl LockModel {
         Self { semantics, inferred_from: None }
     }
 
-    pub(crate) fn infer(history: &History) -> Self {
-        let operations = || history.operations.iter();
-        let (semantics, evidence) = if operations().any(|it| it.action.mode() != Mode::Exclusive) {
+    pub(crate) fn infer(history: &RecordedHistory) -> Self {
+        let is_shared = |action: LockAction, _| action.mode() != Mode::Exclusive;
+        let has_token = |_, outcome| matches!(outcome, OperationOutcome::Ok(Some(_)));
+        let (semantics, evidence) = if history.has_evidence(is_shared) {
             (MutexSemantics::READ_WRITE, "some acquires are shared")
-        } else if operations().any(|it| matches!(it.outcome, OperationOutcome::Ok(Some(_)))) {
+        } else if history.has_evidence(has_token) {
             (MutexSemantics::FENCED, "grants carry tokens")
         } else {
             (MutexSemantics::PLAIN, "there are no tokens or readers")

@@ -17,8 +17,10 @@ mod output;
 #[cfg(test)]
 mod tests;
 
+use crate::details::Detail;
 use crate::json_records::{JsonFields, json_records};
 use crate::source::{SourceError, SourceEvent, SourceHistory, SourceOperation, TimeParser};
+use crate::text::Text;
 use locklab_contract::id::{ClientId, LockId, Owner, Token};
 use locklab_core::spec::linearizable::{LockAction, OperationOutcome};
 use output::{InvalidOutput, Output};
@@ -30,7 +32,7 @@ const LOCK_FIELDS: &[&str] = &["key", "lock", "name", "resource"];
 
 /// Reads a history with its names and line numbers.
 pub(crate) fn parse_porcupine(
-    text: &str,
+    text: &dyn Text,
     times: TimeParser<'_>,
 ) -> Result<SourceHistory, SourceError> {
     let mut reader = Reader::default();
@@ -76,7 +78,8 @@ impl Reader {
             Some(_) => self.outcome(action, &output, line).map_err(|why| why.to_string())?,
         };
         let process = Owner::first(self.client(&client)?);
-        self.source.operations.push(SourceOperation { process, lock, action, outcome, call, end });
+        let operation = SourceOperation { process, lock, action, outcome, call, end };
+        self.source.operations.push(operation, Detail::default());
         Ok(())
     }
 
@@ -166,14 +169,16 @@ impl Reader {
     /// Go writes a token field that was never set as zero.
     fn drop_zero_tokens(&mut self) {
         let operations = &mut self.source.operations;
-        let token = |operation: &SourceOperation| match operation.outcome {
+        let token = |operation: SourceOperation| match operation.outcome {
             OperationOutcome::Ok(token) => token,
             _ => None,
         };
         if operations.iter().filter_map(token).max() == Some(Token(0)) {
-            for operation in operations.iter_mut().filter(|operation| token(operation).is_some()) {
-                operation.outcome = OperationOutcome::Ok(None);
-            }
+            operations.update(|_, operation, _| {
+                if token(*operation).is_some() {
+                    operation.outcome = OperationOutcome::Ok(None);
+                }
+            });
             self.source.notes.push("every token is 0, so tokens were not checked".to_owned());
         }
     }

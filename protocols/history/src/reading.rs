@@ -1,12 +1,13 @@
 //! Parses a file, in each way that its dates allow.
 
 use crate::columns::{ColumnChoice, Field};
-use crate::details::Detail;
 use crate::format::Format;
 use crate::labels::Labels;
 use crate::messages::EventPattern;
 use crate::rows::unread::Unread;
-use crate::source::{SourceError, SourceEvent, SourceHistory};
+use crate::source::{SourceError, SourceEvent, SourceHistory, SourceOperation};
+use crate::store::sorted;
+use crate::text::Text;
 use crate::time::{DateOrder, TimeReader, TimeUnit, UtcOffset};
 use std::time::Duration;
 
@@ -35,8 +36,6 @@ pub struct ReadOptions {
 pub(crate) struct Reading<'a> {
     pub(crate) options: &'a ReadOptions,
     pub(crate) times: TimeReader,
-    /// One for each operation.
-    pub(crate) details: Vec<Detail>,
     pub(crate) labels: Labels,
     /// The number of rows that are not operations.
     pub(crate) skipped_rows: usize,
@@ -45,22 +44,8 @@ pub(crate) struct Reading<'a> {
 }
 
 impl Reading<'_> {
-    /// Adds the detail of the next operation, in a format whose reader knows no other fields.
-    pub(crate) fn push_unread(
-        &mut self,
-        fields: &[(String, String)],
-        has_lock: bool,
-    ) -> &mut Detail {
-        let choices = &self.options.columns;
-        let label =
-            |(name, value): &(String, String)| self.labels.label(name, value, has_lock, choices);
-        let labels = fields.iter().filter_map(label).collect();
-        let index = self.details.len();
-        self.details.push(Detail { labels, ..Detail::default() });
-        &mut self.details[index]
-    }
-
-    /// Adds the fields that the user chose to the names of the locks, in those formats.
+    /// Adds the fields that the user chose to the names of the locks, in a format whose reader
+    /// knows no other fields.
     pub(crate) fn name_locks(
         &self,
         mut source: SourceHistory,
@@ -74,7 +59,7 @@ impl Reading<'_> {
             .try_for_each(|it| position(it).map(drop))?;
         for choice in ColumnChoice::of(&self.options.columns, Field::Lock) {
             let name = &names[position(choice)?];
-            self.labels.split(name, &mut source, &self.details);
+            self.labels.split(name, &mut source);
             source.ignored_fields.remove(name.strip_prefix("value.").unwrap_or(name));
         }
         Ok(source)
@@ -89,7 +74,7 @@ pub(crate) struct Parsed<'a> {
 
 impl<'a> Parsed<'a> {
     pub(crate) fn new(
-        text: &str,
+        text: &dyn Text,
         format: Format,
         options: &'a ReadOptions,
     ) -> Result<Self, SourceError> {
@@ -105,8 +90,7 @@ impl<'a> Parsed<'a> {
         let pass = |order, digits_are_dates| {
             let times = TimeReader::new(options, order, digits_are_dates);
             let (labels, unread) = (Labels::default(), Vec::new());
-            let mut reading =
-                Reading { options, times, details: Vec::new(), labels, skipped_rows: 0, unread };
+            let mut reading = Reading { options, times, labels, skipped_rows: 0, unread };
             (format.parse(text, &mut reading).and_then(with_ordered_calls), reading)
         };
         let order = options.date_order.unwrap_or_default();
@@ -176,22 +160,27 @@ impl<'a> Parsed<'a> {
     }
 }
 
-pub(crate) fn events(source: &SourceHistory) -> impl Iterator<Item = SourceEvent> {
-    source.operations.iter().flat_map(|operation| [operation.call].into_iter().chain(operation.end))
+pub(crate) fn events(source: &SourceHistory) -> impl Iterator<Item = SourceEvent> + Clone {
+    source.operations.iter().flat_map(SourceOperation::events)
 }
 
 /// Returns the line of an event whose place in time differs between two readings of a file.
 fn first_difference(one: &SourceHistory, other: &SourceHistory) -> Option<usize> {
-    let mut pairs: Vec<_> = events(one).zip(events(other)).collect();
-    pairs.sort_by_key(|(one, _)| one.time);
-    let differs = |pair: &&[(SourceEvent, SourceEvent)]| {
-        pair[0].0.time.cmp(&pair[1].0.time) != pair[0].1.time.cmp(&pair[1].1.time)
-    };
-    pairs.windows(2).find(differs).map(|pair| pair[1].0.line)
+    let pairs = events(one).zip(events(other)).zip(0..);
+    let mut pairs =
+        sorted(pairs.map(|((it, other), at)| [it.time, at, other.time, it.line as i128]));
+    let mut previous = pairs.next()?;
+    let [.., line] = pairs.find(|next| {
+        let previous = std::mem::replace(&mut previous, *next);
+        previous[0].cmp(&next[0]) != previous[2].cmp(&next[2])
+    })?;
+    Some(line as usize)
 }
 
 fn with_ordered_calls(source: SourceHistory) -> Result<SourceHistory, SourceError> {
-    match source.operations.iter().find(|one| one.end.is_some_and(|end| end.time < one.call.time)) {
+    let is_backwards = |one: &SourceOperation| one.end.is_some_and(|end| end.time < one.call.time);
+    let backwards = source.operations.iter().find(is_backwards);
+    match backwards {
         Some(operation) => Err(SourceError {
             line: operation.call.line,
             message: "time goes backwards: the operation returns before it is called; record \

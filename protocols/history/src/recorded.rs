@@ -9,13 +9,16 @@ use crate::reading::{Parsed, ReadOptions, Reading, events};
 use crate::rows::unread::Unread;
 use crate::skew;
 use crate::source::{SourceError, SourceHistory, SourceOperation};
+use crate::store::{Holders, Packed, Set, Shape, sorted};
+use crate::text::{PlainLines, Text, Window};
 use crate::time::{Clock, Extremes, TimeUnit};
-use crate::{failures, json, lease};
+use crate::{json, lease};
 use locklab_contract::id::{ClientId, LockId};
 use locklab_contract::time::Time;
 use locklab_core::spec::linearizable::{History, LockAction, OperationOutcome};
-use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::OnceLock;
 use std::time::Duration;
 use unicode_normalization::UnicodeNormalization;
 
@@ -29,8 +32,9 @@ pub(crate) const NANOS_PER_RANK: u64 = 1_000_000;
 pub struct RecordedHistory {
     /// The rows of the file, and after them the expiries that their leases imply.
     pub(crate) source: SourceHistory,
-    /// One for each row.
-    pub(crate) details: Vec<Detail>,
+    /// The number of rows of the file.
+    pub(crate) row_count: usize,
+    pub(crate) holders: Holders,
     pub(crate) labels: Labels,
     pub(crate) terms: Terms,
     /// The lines that look like events, but could not be read.
@@ -46,12 +50,8 @@ pub struct RecordedHistory {
     pub(crate) expiries: Expiries,
     pub(crate) format: Format,
     pub(crate) clock: Clock,
-    /// The distinct timestamps in ascending order. The index of one is its rank.
-    pub(crate) times: Vec<i128>,
-    /// The same operations as in `source`, with ranks as times.
-    pub(crate) ranked: History,
-    /// The indices of the operations that are evidence for or against linearizability.
-    pub(crate) evidence: Vec<usize>,
+    /// See [`Self::times`]. Only messages and exports need them.
+    times: OnceLock<Packed<1>>,
 }
 
 impl RecordedHistory {
@@ -61,56 +61,60 @@ impl RecordedHistory {
     ///
     /// If the text is malformed or ambiguous.
     pub fn read(text: &str, options: &ReadOptions) -> Result<Self, SourceError> {
-        let text = with_plain_lines(text);
-        let list = json::unwrapped(&text);
-        let text = list.as_ref().map_or(&*text, |(_, list)| list);
+        Self::read_pieces(&text, options)
+    }
+
+    /// Like [`Self::read`], for a text that need not fit in memory.
+    ///
+    /// # Errors
+    ///
+    /// If the text is malformed or ambiguous.
+    pub fn read_pieces(text: &dyn Text, options: &ReadOptions) -> Result<Self, SourceError> {
+        let unfenced = without_fence(text);
+        let unfenced = unfenced.as_deref();
+        let text: &dyn Text = &PlainLines(unfenced.as_ref().map_or(text, |it| it));
+        let (key, list) = json::unwrapped(text).unzip();
+        let list = list.as_deref();
+        let text = list.as_ref().map_or(text, |it| it);
         let format = options.format.unwrap_or_else(|| Format::detect(text, options));
         let Parsed { mut source, reading } = Parsed::new(text, format, options)?;
-        source.notes.extend(list.map(|(key, _)| format!("read only the list in `{key}`")));
-        let Reading { times: reader, mut details, labels, mut unread, .. } = reading;
-        let mut clock = Clock::detect(&reader, span(&source.operations), options.time_unit);
-        check_times(&source, clock, options.time_unit)?;
-        let start_of_march = clock.lacks_year().then(|| {
-            let events = source
-                .operations
-                .iter_mut()
-                .flat_map(|it| [&mut it.call].into_iter().chain(&mut it.end));
-            let unread = unread.iter_mut().flat_map(|it| &mut it.time);
-            clock.skip_leap_day(events.map(|it| &mut it.time).chain(unread).collect())
-        });
+        source.notes.extend(key.map(|key| format!("read only the list in `{key}`")));
+        let Reading { times: reader, labels, mut unread, .. } = reading;
+        let span = span(source.operations.iter());
+        let mut clock = Clock::detect(&reader, span, options.time_unit);
+        check_times(&source, clock, span, options.time_unit)?;
+        let start_of_march = skip_leap_day(&mut source, &mut unread, &mut clock);
         if options.time_unit.is_some() && !clock.is_numeric() {
             source.notes.push("the time unit has no effect: there are no numeric times".to_owned());
         }
-        details::put_oldest_first(&mut source.operations, &mut details);
-        if details::settle_requests(&mut source.operations, &mut details) {
+        details::put_oldest_first(&mut source.operations);
+        if details::settle_requests(&mut source.operations) {
             let note = "`acquire` was read as a request, because other events report the grants";
             source.notes.push(note.to_owned());
         }
         let default = on_scale(options.lease, "--lease", clock, &source)?;
         let skew = on_scale(options.skew, "--skew", clock, &source)?;
-        source.notes.extend(lease::resolve(&source.operations, &mut details, clock, default));
+        source.notes.extend(lease::resolve(&mut source.operations, clock, default));
         let shows_lease =
             |it: &Detail| it.is_event || it.lease.is_some() || it.kind != Kind::Operation;
-        let is_leased = details.iter().any(shows_lease);
+        let is_leased = source.operations.shapes().any(|shape| shows_lease(&shape.detail));
         let terms = Terms { is_leased, default, second: clock.length(1_000_000_000), nests: true };
-        let (allowance, hides_order) =
-            skew::allowance(&mut source.operations, &details, clock, format, skew);
+        let (allowance, hides_order) = skew::allowance(&mut source.operations, clock, format, skew);
         let history = Self {
+            row_count: source.operations.len(),
             source,
-            details,
+            holders: Holders::default(),
             labels,
             terms,
             unread,
             skew,
             allowance,
             hides_order,
-            start_of_march: start_of_march.flatten(),
+            start_of_march,
             format,
             clock,
             expiries: Expiries::default(),
-            times: Vec::new(),
-            ranked: History::default(),
-            evidence: Vec::new(),
+            times: OnceLock::new(),
         };
         Ok(history.prepared())
     }
@@ -120,87 +124,140 @@ impl RecordedHistory {
         let source = &mut self.source;
         source.end_abandoned_operations();
         renumber(source);
+        self.holders = Holders::of(&source.operations);
         if self.terms.is_leased || self.skew.is_some() {
-            self.expiries = Expiries::find(&source.operations, &self.details, self.terms);
+            self.expiries = Expiries::find(&self, self.terms, &mut |_| {});
+        } else {
+            self.expiries.is_withheld = vec![false; self.row_count];
         }
-        source.operations.append(&mut self.expiries.added);
-        self.times = distinct_times(source);
-        self.ranked = self.source.to_history(|time| self.rank_time(time).0);
-        for index in &self.expiries.first_renewals {
-            self.ranked.operations[*index].action = LockAction::Acquire;
+        let added = std::mem::take(&mut self.expiries.added);
+        if !added.is_empty() {
+            self.source.operations.extend(added.rows());
+            drop((added, std::mem::take(&mut self.holders)));
+            self.holders = Holders::of(&self.source.operations);
         }
-        let withheld = BTreeSet::from_iter(&self.expiries.withheld);
-        let shown = self.operations().filter(|index| !withheld.contains(index)).collect();
-        self.evidence = failures::evidence(&self.source.operations, &self.details, shown);
+        self.withhold_failed_releases();
         self
     }
 
     /// Returns the history in which these fields are a part of each lock's name.
     pub(crate) fn split_by(&self, fields: &[&str]) -> Self {
         let mut source = self.source.clone();
-        source.operations.truncate(self.details.len());
+        source.operations.retain(|index, _, _| index < self.row_count);
         for field in fields {
-            self.labels.split(field, &mut source, &self.details);
+            self.labels.split(field, &mut source);
         }
         let history = Self {
             source,
-            details: self.details.clone(),
+            holders: Holders::default(),
             labels: Labels::default(),
             unread: Vec::new(),
             expiries: Expiries::default(),
-            times: Vec::new(),
-            ranked: History::default(),
-            evidence: Vec::new(),
+            times: OnceLock::new(),
             ..*self
         };
         history.prepared()
     }
 
+    #[inline(always)]
+    pub(crate) fn row(&self, index: usize) -> SourceOperation {
+        self.source.operations.get(index)
+    }
+
+    #[inline(always)]
+    pub(crate) fn detail(&self, index: usize) -> Detail {
+        self.source.operations.detail(index)
+    }
+
     /// Returns the rows of the file.
-    pub(crate) fn rows(&self) -> &[SourceOperation] {
-        &self.source.operations[..self.details.len()]
+    pub(crate) fn rows(&self) -> impl Iterator<Item = SourceOperation> + Clone {
+        self.source.operations.iter().take(self.row_count)
+    }
+
+    /// Returns the rows of the file with their details.
+    pub(crate) fn detailed_rows(&self) -> impl Iterator<Item = (SourceOperation, Detail)> + Clone {
+        self.source.operations.rows().take(self.row_count)
     }
 
     pub(crate) fn skew(&self) -> i128 {
         self.skew.unwrap_or(0)
     }
 
-    pub(crate) fn rank_time(&self, time: i128) -> Time {
-        Time(self.times.partition_point(|earlier| *earlier < time) as u64 * NANOS_PER_RANK)
-    }
-
-    /// Returns the indices of the acquires, releases and expiries.
-    fn operations(&self) -> impl Iterator<Item = usize> {
-        (0..self.ranked.operations.len()).filter(|index| {
-            let kind = self.details.get(*index).map(|detail| detail.kind);
-            !matches!(kind, Some(Kind::Renewal | Kind::Remark))
-                || self.ranked.operations[*index].action != Kind::NO_ACTION
+    /// Returns the distinct timestamps in ascending order. The index of one is its rank.
+    pub(crate) fn times(&self) -> &Packed<1> {
+        self.times.get_or_init(|| {
+            let mut previous = None;
+            let times = sorted(events(&self.source).map(|event| [event.time]));
+            times.filter(|time| previous.replace(*time) != Some(*time)).collect()
         })
     }
 
-    fn history_of(&self, indices: impl Iterator<Item = usize>) -> History {
-        let operations = indices.map(|index| self.ranked.operations[index]).collect();
-        History { operations, semaphore: self.ranked.semaphore }
+    pub(crate) fn rank_time(&self, time: i128) -> Time {
+        Time(self.times().count_below([time]) as u64 * NANOS_PER_RANK)
+    }
+
+    /// The inverse of [`Self::rank_time`].
+    pub(crate) fn file_time(&self, at: Time) -> Option<i128> {
+        self.times().get(rank_of(at.0))
+    }
+
+    /// Returns the acquire, release or expiry that a row stands for, if any.
+    #[inline(always)]
+    fn as_operation(&self, index: usize) -> Option<SourceOperation> {
+        let (operation, detail) = self.source.operations.row(index);
+        if !matches!(detail.kind, Kind::Renewal | Kind::Remark) {
+            return Some(operation);
+        }
+        let is_grant = self.expiries.first_renewals.contains(&index);
+        is_grant.then_some(SourceOperation { action: LockAction::Acquire, ..operation })
+    }
+
+    /// Returns the operation of a row, if it is evidence for or against linearizability.
+    #[inline(always)]
+    pub(crate) fn as_evidence(&self, index: usize) -> Option<SourceOperation> {
+        self.as_operation(index).filter(|_| self.expiries.is_withheld.get(index) != Some(&true))
+    }
+
+    /// Returns the operation of a row, if a client saw it.
+    #[inline(always)]
+    pub(crate) fn as_seen(&self, index: usize) -> Option<SourceOperation> {
+        self.as_operation(index).filter(|_| index < self.row_count)
+    }
+
+    /// Returns the operations that are evidence for or against linearizability.
+    pub(crate) fn evidence(&self) -> impl Iterator<Item = SourceOperation> + Clone {
+        (0..self.source.operations.len()).filter_map(
+            #[inline(always)]
+            |index| self.as_evidence(index),
+        )
+    }
+
+    /// Returns true if some evidence has such an action and such an outcome, whatever its token.
+    pub(crate) fn has_evidence(&self, is_such: fn(LockAction, OperationOutcome) -> bool) -> bool {
+        let may_have =
+            |it: &Shape| is_such(it.action, it.outcome) || it.detail.kind == Kind::Renewal;
+        self.source.operations.shapes().any(may_have)
+            && self.evidence().any(|it| is_such(it.action, it.outcome))
+    }
+
+    /// Returns the history of these operations, with ranks as times.
+    pub(crate) fn history_of(&self, operations: impl Iterator<Item = SourceOperation>) -> History {
+        let operations = operations.map(|it| it.for_checker(|time| self.rank_time(time).0));
+        History { operations: operations.collect(), semaphore: self.source.semaphore }
     }
 
     /// Returns the history without the releases that show nothing about the lock.
     pub fn for_checker(&self) -> History {
-        self.history_of(self.evidence.iter().copied())
+        self.history_of(self.evidence())
     }
 
-    /// Returns the history as the clients saw it.
-    pub(crate) fn for_monitors(&self) -> History {
-        self.history_of(self.operations().take_while(|index| *index < self.details.len()))
-    }
-
-    /// Returns a text that two files share if the same operations, names and values were read.
-    pub fn fingerprint(&self) -> String {
-        let Self { source, details, labels, unread, .. } = self;
+    /// Returns a number that two files share if the same operations, names and values were read.
+    pub fn fingerprint(&self) -> u64 {
+        let (Self { source, labels, unread, .. }, mut hasher) = (self, DefaultHasher::new());
+        source.operations.rows().for_each(|row| row.hash(&mut hasher));
         let unread = Vec::from_iter(unread.iter().map(|it| (it.line, &it.text)));
-        format!(
-            "{:?}",
-            (&source.operations, &source.clients, &source.locks, details, labels, unread)
-        )
+        (&source.clients, &source.locks, labels, unread).hash(&mut hasher);
+        hasher.finish()
     }
 
     /// Returns the format that was read.
@@ -210,7 +267,7 @@ impl RecordedHistory {
 
     /// Returns the numbers of operations, clients and locks.
     pub fn counts(&self) -> (usize, usize, usize) {
-        (self.details.len(), self.source.clients.len(), self.source.locks.len())
+        (self.row_count, self.source.clients.len(), self.source.locks.len())
     }
 
     /// Describes how the times were interpreted.
@@ -241,16 +298,21 @@ impl RecordedHistory {
         self.terms.is_leased
     }
 
+    /// Returns the length of each lease that is known.
+    pub(crate) fn leases(&self) -> impl Iterator<Item = i128> {
+        let has_any = self.source.operations.shapes().any(|shape| shape.detail.lease.is_some());
+        let rows = self.detailed_rows().take_while(move |_| has_any);
+        rows.filter_map(|(_, detail)| detail.lease?.length()).chain(self.terms.default)
+    }
+
     /// Describes the lease and the skew, if either can affect a verdict.
     pub fn describe_timing(&self) -> Option<String> {
         let show = |length| {
             self.clock.show_length(length).unwrap_or_else(|| Clock::ticks(length).to_string())
         };
-        let stated = self.details.iter().filter_map(|detail| detail.lease?.length());
-        let lengths = BTreeSet::from_iter(stated.chain(self.terms.default));
-        let lease = match (lengths.first(), lengths.last()) {
-            (Some(min), Some(max)) if min == max => format!("lease of {}", show(*min)),
-            (Some(min), Some(max)) => format!("leases of {} to {}", show(*min), show(*max)),
+        let lease = match (self.leases().min(), self.leases().max()) {
+            (Some(min), Some(max)) if min == max => format!("lease of {}", show(min)),
+            (Some(min), Some(max)) => format!("leases of {} to {}", show(min), show(max)),
             _ if self.terms.is_leased => "lease unknown (set it with --lease)".to_owned(),
             _ => "no lease".to_owned(),
         };
@@ -285,33 +347,41 @@ pub(crate) fn rank_of(time: u64) -> usize {
     (time / NANOS_PER_RANK) as usize
 }
 
-/// Normalises line endings. Drops the byte order marks that concatenation leaves in a text, and a
-/// Markdown fence around it.
-fn with_plain_lines(text: &str) -> Cow<'_, str> {
-    let fenced = text.strip_prefix("```").and_then(|it| it.trim_end().strip_suffix("```"));
-    let text = fenced.map_or(text, |it| it.trim_start_matches(char::is_alphanumeric));
-    if !text.contains('\r') && !text.contains('\u{feff}') {
-        return Cow::Borrowed(text);
-    }
-    Cow::Owned(text.replace('\u{feff}', "").replace("\r\n", "\n").replace('\r', "\n"))
+/// Returns the text within a Markdown fence, if it has one.
+fn without_fence(text: &dyn Text) -> Option<String> {
+    let is_fenced = Window::until(text, |start| start.len() >= 3).text().starts_with("```");
+    let text = is_fenced.then(|| text.whole())?;
+    let fenced = text.strip_prefix("```")?.trim_end().strip_suffix("```")?;
+    Some(fenced.trim_start_matches(char::is_alphanumeric).to_owned())
+}
+
+/// See [`Clock::skip_leap_day`].
+fn skip_leap_day(
+    source: &mut SourceHistory,
+    unread: &mut [Unread],
+    clock: &mut Clock,
+) -> Option<i128> {
+    let times = events(source).map(|it| it.time).chain(unread.iter().filter_map(|it| it.time));
+    let start_of_march = clock.lacks_year().then(|| clock.skip_leap_day(times))??;
+    source.operations.update(|_, operation, _| {
+        let events = [&mut operation.call].into_iter().chain(&mut operation.end);
+        events.for_each(|event| clock.close_leap_day(&mut event.time));
+    });
+    unread.iter_mut().flat_map(|it| &mut it.time).for_each(|time| clock.close_leap_day(time));
+    Some(start_of_march)
 }
 
 /// Returns the first and the last timestamp. The return of an unknown outcome is left out, because
 /// it is often a stand-in for the end of time.
-fn span(operations: &[SourceOperation]) -> Extremes {
-    let events = operations.iter().flat_map(|operation| {
-        let end = operation.end.filter(|_| operation.outcome != OperationOutcome::Unknown);
-        [operation.call].into_iter().chain(end)
-    });
-    let times = events.filter(|event| event.timed).map(|event| event.time);
-    Extremes { first: times.clone().min().unwrap_or(0), last: times.max().unwrap_or(0) }
-}
-
-fn distinct_times(source: &SourceHistory) -> Vec<i128> {
-    let mut times: Vec<i128> = events(source).map(|event| event.time).collect();
-    times.sort();
-    times.dedup();
-    times
+fn span(operations: impl Iterator<Item = SourceOperation>) -> Extremes {
+    let (mut first, mut last) = (i128::MAX, i128::MIN);
+    for SourceOperation { call, end, outcome, .. } in operations {
+        let end = end.filter(|_| outcome != OperationOutcome::Unknown).unwrap_or(call);
+        for event in [call, end].iter().filter(|event| event.timed) {
+            (first, last) = (first.min(event.time), last.max(event.time));
+        }
+    }
+    if first <= last { Extremes { first, last } } else { Extremes { first: 0, last: 0 } }
 }
 
 /// Converts the duration of an option to the scale of the file's times.
@@ -339,6 +409,7 @@ fn on_scale(
 fn check_times(
     source: &SourceHistory,
     clock: Clock,
+    span: Extremes,
     unit: Option<TimeUnit>,
 ) -> Result<(), SourceError> {
     let is_date = |name: &&String| ["date", "day"].iter().any(|it| normalized(name).ends_with(it));
@@ -349,11 +420,12 @@ fn check_times(
         return Err(SourceError { line: 1, message });
     }
     let may_mix = unit.is_none() && clock.is_numeric();
-    let message = match may_mix.then(|| Clock::mixed_units(&distinct_times(source))).flatten() {
+    let times = events(source).map(|event| event.time);
+    let message = match may_mix.then(|| Clock::mixed_units(times)).flatten() {
         Some((coarse, fine)) => Some(format!(
             "this time is in {fine} since 1970, but others are in {coarse}; convert all to one unit"
         )),
-        None => clock.check_span(span(&source.operations)).err().map(str::to_owned),
+        None => clock.check_span(span).err().map(str::to_owned),
     };
     let line = || events(source).max_by_key(|event| event.time).map_or(1, |event| event.line);
     message.map_or(Ok(()), |message| Err(SourceError { line: line(), message }))
@@ -362,21 +434,30 @@ fn check_times(
 /// Numbers the clients and locks that have operations from 1 without gaps, as monitors need.
 fn renumber(source: &mut SourceHistory) {
     let SourceHistory { operations, clients, locks, .. } = source;
-    close_gaps(operations.iter_mut().map(|it| &mut it.process.client), clients, ClientId::at);
-    close_gaps(operations.iter_mut().map(|it| &mut it.lock), locks, LockId::at);
-}
-
-fn close_gaps<'a, Id: Copy + Ord + 'a>(
-    ids: impl Iterator<Item = &'a mut Id>,
-    names: &mut BTreeMap<Id, String>,
-    id_at: fn(usize) -> Id,
-) {
-    let (mut new_ids, mut old_names) = (BTreeMap::new(), std::mem::take(names));
-    for id in ids {
-        *id = *new_ids.entry(*id).or_insert_with(|| {
-            let new_id = id_at(names.len());
-            names.insert(new_id, old_names.remove(id).unwrap_or_default());
-            new_id
+    let (mut client_ids, mut lock_ids) = (Set::default(), Set::default());
+    for operation in operations.iter() {
+        client_ids.insert(operation.process.client);
+        lock_ids.insert(operation.lock);
+    }
+    let are_kept =
+        [close_gaps(&client_ids, clients, ClientId::at), close_gaps(&lock_ids, locks, LockId::at)];
+    if are_kept != [true; 2] {
+        operations.update(|_, SourceOperation { process, lock, .. }, _| {
+            process.client =
+                client_ids.get_index_of(&process.client).map_or(process.client, ClientId::at);
+            *lock = lock_ids.get_index_of(lock).map_or(*lock, LockId::at);
         });
     }
+}
+
+/// Keeps only the names of these ids, under their positions. Returns true if no id changes.
+fn close_gaps<Id: Copy + Ord>(
+    ids: &Set<Id>,
+    names: &mut BTreeMap<Id, String>,
+    id_at: fn(usize) -> Id,
+) -> bool {
+    let (mut old_names, new_ids) = (std::mem::take(names), (0..ids.len()).map(id_at));
+    names
+        .extend(new_ids.clone().zip(ids.iter().map(|id| old_names.remove(id).unwrap_or_default())));
+    new_ids.eq(ids.iter().copied())
 }

@@ -16,11 +16,12 @@ use crate::problem::Problem;
 use crate::reading::Reading;
 use crate::row::{Row, without_zero_fraction};
 use crate::source::{SourceError, SourceEvent, SourceHistory, SourceOperation};
+use crate::store::Map;
 use crate::words::Meaning;
 use clients::Clients;
 use locklab_contract::id::{Incarnation, LockId, Owner};
 use locklab_core::spec::linearizable::OperationOutcome;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use unread::Candidate;
 
@@ -29,14 +30,16 @@ use unread::Candidate;
 pub(crate) struct Rows {
     pub(crate) source: SourceHistory,
     clients: Clients,
-    locks: BTreeMap<String, usize>,
+    locks: Map<String, usize>,
     /// The columns of each kind of record so far, by its joined names.
-    layouts: BTreeMap<String, Rc<Columns>>,
+    layouts: Map<String, Rc<Columns>>,
+    /// The index of the layout that was used last.
+    layout: usize,
     /// The columns of a line that has only a message.
     text_layout: Option<Rc<Columns>>,
     names: BTreeSet<String>,
     /// The meaning of each action so far, with the index of the user's pattern for it.
-    actions: BTreeMap<String, (Meaning, Option<usize>)>,
+    actions: Map<String, (Meaning, Option<usize>)>,
     /// The indices of the user's patterns that matched.
     matched: BTreeSet<usize>,
     /// The number of rows that are not events.
@@ -52,7 +55,7 @@ pub(crate) struct Rows {
 }
 
 /// Returns the index of a name, in order of first appearance.
-fn intern(indices: &mut BTreeMap<String, usize>, name: &str) -> usize {
+fn intern(indices: &mut Map<String, usize>, name: &str) -> usize {
     let name = without_zero_fraction(name);
     indices.get(name).copied().unwrap_or_else(|| {
         indices.insert(name.to_owned(), indices.len());
@@ -126,16 +129,22 @@ impl Rows {
     }
 
     fn layout(&mut self, fields: &Fields<'_>, choices: &[ColumnChoice]) -> Rc<Columns> {
-        let mut key = String::with_capacity(128);
-        key.extend(fields.0.iter().flat_map(|(name, _)| [&**name, "\0"]));
-        if let Some(columns) = self.layouts.get(&key) {
+        let names = || fields.0.iter().map(|(name, _)| &**name);
+        if let Some((_, columns)) = self.layouts.get_index(self.layout)
+            && names().eq(&columns.names)
+        {
             return Rc::clone(columns);
         }
-        let names = Vec::from_iter(fields.0.iter().map(|(name, _)| name.to_string()));
-        self.names.extend(names.iter().cloned());
-        let applies = |it: &&ColumnChoice| !it.is_about_message() || it.position(&names).is_some();
-        let choices = Vec::from_iter(choices.iter().filter(applies).cloned());
-        Rc::clone(self.layouts.entry(key).or_insert(Rc::new(Columns::new(names, &choices))))
+        let entry = self.layouts.entry(names().flat_map(|name| [name, "\0"]).collect());
+        self.layout = entry.index();
+        Rc::clone(entry.or_insert_with(|| {
+            let names = Vec::from_iter(names().map(str::to_owned));
+            self.names.extend(names.iter().cloned());
+            let applies =
+                |it: &&ColumnChoice| !it.is_about_message() || it.position(&names).is_some();
+            let choices = Vec::from_iter(choices.iter().filter(applies).cloned());
+            Rc::new(Columns::new(names, &choices))
+        }))
     }
 
     /// Adds a row whose meaning is known.
@@ -179,8 +188,8 @@ impl Rows {
         let process = Owner { client, incarnation };
         self.source.semaphore |=
             row.get(Field::Semaphore).is_some_and(|cell| cell.eq_ignore_ascii_case("true"));
-        self.source.operations.push(SourceOperation { process, lock, action, outcome, call, end });
-        reading.details.push(detail);
+        let operation = SourceOperation { process, lock, action, outcome, call, end };
+        self.source.operations.push(operation, detail);
         Ok(())
     }
 
@@ -217,15 +226,17 @@ impl Rows {
             }
         }
         let has_lock = row.get(Field::Lock).or(row.origin.lock).is_some();
+        let mut labels = Vec::new();
         for (name, cell) in unused {
             let mut label = |name: &str, value: &str| {
-                detail.labels.extend(reading.labels.label(name, value, has_lock, choices));
+                labels.extend(reading.labels.label(name, value, has_lock, choices));
             };
             match json::nested_fields(name, cell) {
                 Some(fields) => fields.iter().for_each(|(name, value)| label(name, value)),
                 None => label(name, cell),
             }
         }
+        detail.labels = reading.labels.number(labels);
         Ok(())
     }
 
@@ -233,7 +244,7 @@ impl Rows {
         mut self,
         reading: &mut Reading<'_>,
     ) -> Result<SourceHistory, SourceError> {
-        let is_log = reading.details.iter().any(|detail| detail.is_logged);
+        let is_log = self.source.operations.shapes().any(|shape| shape.detail.is_logged);
         let has_names = self.locks.keys().any(|name| !name.is_empty());
         let errors = [self.foreign.take(), self.unknown_action.take().filter(|_| !has_names)];
         if let Some(error) =
@@ -248,9 +259,9 @@ impl Rows {
         {
             return Err(SourceError { line: 1, message: choice.not_found(&names) });
         }
-        self.withdraw_unnamed(reading)?;
-        reading.unread = self.unread(reading);
-        if let Some(unread) = reading.unread.first().filter(|_| reading.details.is_empty()) {
+        self.withdraw_unnamed()?;
+        reading.unread = self.unread();
+        if let Some(unread) = reading.unread.first().filter(|_| self.source.operations.is_empty()) {
             return Err(SourceError {
                 line: unread.line,
                 message: format!("the line {}", unread::ADVICE),

@@ -1,12 +1,13 @@
 //! Keeps a violation only if neither the clocks nor the order of logging can explain it.
 
-use crate::details::{Detail, Kind, is_grant, returned};
+use crate::details::{Kind, is_grant, returned};
 use crate::expiry::{Expiries, Terms};
 use crate::format::Format;
 use crate::messages::Library;
-use crate::overlap::{Span, overlaps};
-use crate::recorded::{RecordedHistory, rank_of};
+use crate::overlap::{Overlaps, Span, keep_first};
+use crate::recorded::RecordedHistory;
 use crate::source::SourceOperation;
+use crate::store::{Operations, sorted};
 use crate::time::Clock;
 use locklab_contract::contract::{Mode, Sharing};
 use locklab_contract::id::Token;
@@ -25,37 +26,39 @@ const SHEDLOCK_DELAY: i128 = 500_000_000;
 /// Returns the longest overlap that is no evidence of a violation, and true if equal times hide the
 /// order of events. If the lines show that order, it is added to the times.
 pub(crate) fn allowance(
-    operations: &mut [SourceOperation],
-    details: &[Detail],
+    operations: &mut Operations,
     clock: Clock,
     format: Format,
     skew: Option<i128>,
 ) -> (i128, bool) {
     let length = |nanos| clock.length(nanos).unwrap_or(0);
+    let details = || operations.shapes().map(|shape| shape.detail);
     // Jepsen and Porcupine record in one process. So does a test whose calls have relative times.
     let is_distributed =
-        format.has_columns() && (clock.is_date() || details.iter().any(|it| it.is_event));
+        format.has_columns() && (clock.is_date() || details().any(|it| it.is_event));
     let skew = skew.unwrap_or(if is_distributed { length(DEFAULT_ALLOWANCE) } else { 0 });
-    let is_late = details.iter().any(|it| it.library == Some(Library::ShedLock));
+    let is_late = details().any(|it| it.library == Some(Library::ShedLock));
     let allowance = skew + if is_late { length(SHEDLOCK_DELAY) } else { 0 };
     let second = length(1_000_000_000);
     if allowance == 0 || !clock.has_whole_seconds || !has_coarse_client(operations, second) {
         return (allowance, false);
     }
     let is_in_order =
-        details.iter().all(|it| it.is_event) && operations.is_sorted_by_key(|it| it.call.time);
-    for (operation, position) in operations.iter_mut().zip(0..).filter(|_| is_in_order) {
-        operation.call.time += position;
-        operation.end = Some(operation.call);
+        details().all(|it| it.is_event) && operations.iter().is_sorted_by_key(|it| it.call.time);
+    if is_in_order {
+        operations.update(|position, operation, _| {
+            operation.call.time += position as i128;
+            operation.end = Some(operation.call);
+        });
     }
     (allowance + second, !is_in_order)
 }
 
 /// Returns true if all times of some client are whole seconds.
-fn has_coarse_client(operations: &[SourceOperation], second: i128) -> bool {
+fn has_coarse_client(operations: &Operations, second: i128) -> bool {
     let mut is_coarse = BTreeMap::new();
-    for operation in operations {
-        let is_whole = operation.call.time % second == 0 && returned(operation) % second == 0;
+    for operation in operations.iter() {
+        let is_whole = operation.call.time % second == 0 && returned(&operation) % second == 0;
         *is_coarse.entry(operation.process.client).or_insert(true) &= is_whole;
     }
     is_coarse.into_values().any(|it| it)
@@ -81,9 +84,9 @@ impl RecordedHistory {
     /// Returns what could cause a violation under a correct lock, and the violation.
     pub(crate) fn explanation<'a>(&self, verdict: &'a Verdict) -> Option<(&'static str, &'a str)> {
         let Verdict::Broken { at, reason, .. } = verdict else { return None };
-        let time = self.times.get(rank_of(at.0))?;
-        let rows = self.rows().iter().enumerate();
-        let failing = Vec::from_iter(rows.filter(|(_, it)| returned(it) == *time).map(|it| it.0));
+        let time = self.file_time(*at)?;
+        let rows = self.rows().enumerate();
+        let failing = Vec::from_iter(rows.filter(|(_, it)| returned(it) == time).map(|it| it.0));
         let cause = match () {
             () if self.skew() > 0 => "the skew",
             () if self.allowance > 0 && self.is_close_to_another(&failing) => {
@@ -100,12 +103,8 @@ impl RecordedHistory {
     /// Returns true if another process acts on the same lock, or its lease ends, within the
     /// allowance of one of these rows.
     fn is_close_to_another(&self, rows: &[usize]) -> bool {
-        let cores =
-            self.cores(true).into_iter().map(|it| (it.lock, it.process, [it.start, it.end]));
-        let others =
-            self.rows().iter().map(|it| (it.lock, it.process, [it.call.time, returned(it)]));
-        let rows = Vec::from_iter(rows.iter().map(|row| &self.rows()[*row]));
-        others.chain(cores).any(|(lock, process, times)| {
+        let rows = Vec::from_iter(rows.iter().map(|row| self.row(*row)));
+        let is_close = |lock, process, times: [i128; 2]| {
             rows.iter().filter(|row| row.lock == lock && row.process != process).any(|row| {
                 let is_close = |time: i128| {
                     let distance = time.abs_diff(row.call.time).min(time.abs_diff(returned(row)));
@@ -113,31 +112,50 @@ impl RecordedHistory {
                 };
                 times.into_iter().any(is_close)
             })
-        })
+        };
+        let mut found =
+            self.rows().any(|it| is_close(it.lock, it.process, [it.call.time, returned(&it)]));
+        if !found {
+            self.cores(true, &mut |it| found |= is_close(it.lock, it.process, [it.start, it.end]));
+        }
+        found
     }
 
     /// Returns true for the event of a grant to a client whose previous event shows it as the holder.
     fn repeats_grant(&self, row: usize) -> bool {
-        let grant = &self.rows()[row];
-        let own = self.rows().iter().enumerate().filter(|(index, it)| {
+        let grant = &self.row(row);
+        let own = self.rows().enumerate().filter(|(index, it)| {
             (it.process, it.lock) == (grant.process, grant.lock)
                 && (it.call.time, *index) < (grant.call.time, row)
-                && self.details[*index].kind != Kind::Remark
+                && self.detail(*index).kind != Kind::Remark
         });
         let previous = own.max_by_key(|(index, it)| (it.call.time, *index));
-        self.details[row].is_event
+        self.detail(row).is_event
             && is_grant(grant)
             && previous.is_some_and(|(_, it)| it.action != LockAction::Release)
     }
 
-    /// Returns the times during which the servers must have kept each hold.
-    fn cores(&self, nests: bool) -> Vec<Span> {
-        Expiries::find(self.rows(), &self.details, Terms { nests, ..self.terms }).cores
+    /// Visits the time during which the servers must have kept each hold, one lock after another.
+    fn cores(&self, nests: bool, visit: &mut dyn FnMut(Span)) {
+        Expiries::find(self, Terms { nests, ..self.terms }, visit);
     }
 
     /// Finds a grant that was made during another hold, and before its lease could expire.
     pub(crate) fn certain_early_grant(&self, sharing: Sharing, nests: bool) -> Option<Verdict> {
-        let [earlier, later] = *overlaps(self.cores(nests), sharing, self.allowance).first()?;
+        let (mut cores, mut lock, mut count) = (Overlaps::new(self.allowance), None, 0);
+        let mut first = None;
+        let mut sweep = |cores: Overlaps| {
+            cores.for_each(&self.source.operations, sharing, |pair| keep_first(&mut first, pair));
+        };
+        self.cores(nests, &mut |core| {
+            if lock.replace(core.lock) != Some(core.lock) {
+                sweep(std::mem::replace(&mut cores, Overlaps::new(self.allowance)));
+            }
+            cores.push(core, count);
+            count += 1;
+        });
+        sweep(cores);
+        let [earlier, later] = first?;
         let reason = format!(
             "{} was granted {} at {} although {}, which acquired it at {}, had not released it, and \
              no lease had expired",
@@ -152,28 +170,26 @@ impl RecordedHistory {
 
     /// Finds a token that two processes share, or that is smaller than a certainly earlier one.
     pub(crate) fn certain_stale_token(&self) -> Option<Verdict> {
-        let operations = &self.source.operations;
-        let token = |(row, it): (usize, &SourceOperation)| match it.outcome {
-            OperationOutcome::Ok(token) if is_grant(it) && it.action.mode() == Mode::Exclusive => {
-                Some((token?, row))
+        let key = |(it, row): (SourceOperation, i128)| match it.outcome {
+            OperationOutcome::Ok(token) if is_grant(&it) && it.action.mode() == Mode::Exclusive => {
+                Some([-i128::from(token?.0), -row])
             }
             _ => None,
         };
-        let mut grants: Vec<(Token, usize)> =
-            operations.iter().enumerate().filter_map(token).collect();
         // From the largest token down, each grant must not follow any of those seen so far.
-        grants.sort_by(|one, other| other.cmp(one));
+        let grants = sorted(self.rows().zip(0..).filter_map(key));
+        let mut grants = grants.map(|[token, row]| (Token(-token as u64), -row as usize));
         let mut earliest = BTreeMap::new();
         let mut previous = BTreeMap::new();
-        grants.into_iter().find_map(|(token, row)| {
-            let grant = &operations[row];
+        grants.find_map(|(token, row)| {
+            let grant = &self.row(row);
             let first: &mut (Token, usize) = earliest.entry(grant.lock).or_insert((token, row));
             let is_stale = first.0 > token
-                && returned(&operations[first.1]).saturating_add(self.allowance) < grant.call.time;
+                && returned(&self.row(first.1)).saturating_add(self.allowance) < grant.call.time;
             let twin = previous.insert(grant.lock, (token, row));
-            let twin = twin.filter(|it| it.0 == token && operations[it.1].process != grant.process);
+            let twin = twin.filter(|it| it.0 == token && self.row(it.1).process != grant.process);
             let other = twin.or(is_stale.then_some(*first));
-            if returned(grant) < returned(&operations[first.1]) {
+            if returned(grant) < returned(&self.row(first.1)) {
                 *first = (token, row);
             }
             Some(self.stale_token(token, row, other?))
@@ -181,7 +197,7 @@ impl RecordedHistory {
     }
 
     fn stale_token(&self, token: Token, row: usize, other: (Token, usize)) -> Verdict {
-        let granted = |row: usize| returned(&self.source.operations[row]);
+        let granted = |row: usize| returned(&self.row(row));
         let reason = format!(
             "{} was granted {} with token {token} at {}, although {} was granted token {} at {}",
             self.client_of(row),

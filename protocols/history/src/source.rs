@@ -1,5 +1,6 @@
 //! A history together with its place in a file: names, line numbers and timestamps.
 
+use crate::store::{Holders, Operations};
 use locklab_contract::id::{ClientId, LockId, Owner};
 use locklab_core::spec::linearizable::{History, LockAction, LockOperation, OperationOutcome};
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,7 +19,7 @@ pub struct SourceError {
 }
 
 /// The call or the return of an operation.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct SourceEvent {
     /// The line, counted from 1.
     pub(crate) line: usize,
@@ -29,7 +30,7 @@ pub(crate) struct SourceEvent {
 }
 
 /// An operation as a file records it.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct SourceOperation {
     /// The process that called it.
     pub(crate) process: Owner,
@@ -45,11 +46,27 @@ pub(crate) struct SourceOperation {
     pub(crate) end: Option<SourceEvent>,
 }
 
+impl SourceOperation {
+    /// Returns the call, and the end if there is one.
+    #[inline(always)]
+    pub(crate) fn events(self) -> impl Iterator<Item = SourceEvent> + Clone {
+        [self.call].into_iter().chain(self.end)
+    }
+
+    /// Returns the operation for a checker, with each time converted by `nanos`.
+    #[inline(always)]
+    pub(crate) fn for_checker(self, mut nanos: impl FnMut(i128) -> u64) -> LockOperation {
+        let Self { process, lock, action, outcome, call, end } = self;
+        let (called, returned) = (nanos(call.time), end.map(|end| nanos(end.time)));
+        LockOperation { process, lock, action, called, returned, outcome }
+    }
+}
+
 /// A history as a file records it.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct SourceHistory {
     /// The operations, in the order of the file.
-    pub(crate) operations: Vec<SourceOperation>,
+    pub(crate) operations: Operations,
     /// The file's name for each client.
     pub(crate) clients: BTreeMap<ClientId, String>,
     /// True if the clients are Jepsen processes.
@@ -78,43 +95,32 @@ impl SourceHistory {
     /// return for a timeout. The operation may still take effect at any later time.
     pub(crate) fn end_abandoned_operations(&mut self) {
         let operations = &mut self.operations;
-        if operations.iter().all(|operation| operation.outcome != OperationOutcome::Unknown) {
+        if operations.shapes().all(|shape| shape.outcome != OperationOutcome::Unknown) {
             return;
         }
-        let by_client = |index: &usize| operations[*index].action != LockAction::LeaseEnded;
-        let mut order: Vec<usize> = (0..operations.len()).filter(by_client).collect();
-        order.sort_by_key(|index| {
-            let operation = &operations[*index];
-            (operation.process, operation.lock, operation.call.time)
-        });
-        for pair in order.windows(2) {
-            let next = operations[pair[1]];
-            let open = &mut operations[pair[0]];
-            if (open.process, open.lock) == (next.process, next.lock)
-                && open.outcome == OperationOutcome::Unknown
-                && open.end.is_none_or(|end| end.time > next.call.time)
-            {
-                open.end = Some(SourceEvent { line: open.call.line, ..next.call });
+        let mut ends = BTreeMap::new();
+        for rows in Holders::of(operations).all() {
+            let mut previous = None;
+            let calls = rows.map(|index| (index, operations.get(index)));
+            for (index, next) in calls.filter(|(_, it)| it.action != LockAction::LeaseEnded) {
+                if let Some((index, open)) = previous.replace((index, next))
+                    && open.outcome == OperationOutcome::Unknown
+                    && open.end.is_none_or(|end| end.time > next.call.time)
+                {
+                    ends.insert(index, SourceEvent { line: open.call.line, ..next.call });
+                }
             }
         }
-    }
-
-    /// Returns the history, with each time converted by `nanos`.
-    pub(crate) fn to_history(&self, nanos: impl Fn(i128) -> u64) -> History {
-        let operations = self.operations.iter().map(|operation| LockOperation {
-            process: operation.process,
-            lock: operation.lock,
-            action: operation.action,
-            called: nanos(operation.call.time),
-            returned: operation.end.map(|end| nanos(end.time)),
-            outcome: operation.outcome,
-        });
-        History { operations: operations.collect(), semaphore: self.semaphore }
+        if !ends.is_empty() {
+            operations.update(|index, it, _| it.end = ends.remove(&index).or(it.end));
+        }
     }
 
     /// Returns a history whose times were read by [`parse_nanos`].
     pub(crate) fn to_history_in_nanos(&self) -> History {
-        self.to_history(|time| u64::try_from(time).unwrap_or(u64::MAX))
+        let nanos = |time| u64::try_from(time).unwrap_or(u64::MAX);
+        let operations = self.operations.iter().map(|it| it.for_checker(nanos)).collect();
+        History { operations, semaphore: self.semaphore }
     }
 }
 

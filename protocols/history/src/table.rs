@@ -8,6 +8,7 @@ use crate::problem::Problem;
 use crate::reading::Reading;
 use crate::rows::Rows;
 use crate::source::{SourceError, SourceHistory};
+use crate::text::{Text, Window};
 use crate::time::find_timestamp;
 use csv::{Reader, ReaderBuilder, StringRecord};
 use std::cmp::Reverse;
@@ -25,20 +26,27 @@ struct Header {
     columns: Columns,
 }
 
-pub(crate) fn parse(text: &str, reading: &mut Reading<'_>) -> Result<SourceHistory, SourceError> {
-    let (text, stated_rows) = printed::without_decoration(text);
-    let source = match printed::has_records(&text) {
-        true => printed::parse_records(&text, reading)?,
-        false => match find_header(&text, &reading.options.columns) {
-            Ok(header) => parse_rows(&text, header, reading)?,
+pub(crate) fn parse(
+    text: &dyn Text,
+    reading: &mut Reading<'_>,
+) -> Result<SourceHistory, SourceError> {
+    let (plain, stated_rows) = printed::without_decoration(text).unzip();
+    let plain = plain.as_deref();
+    let text = plain.as_ref().map_or(text, |plain| plain);
+    let (head, choices) = (text.head(HEADER_WITHIN + 1), &reading.options.columns);
+    let source = match printed::has_records(&head) {
+        true => printed::parse_records(&text.whole(), reading)?,
+        false => match find_header(&head, choices) {
+            Ok(header) => parse_rows(text, header, reading)?,
             Err(error) => {
-                let text = printed::with_bars(&text, &reading.options.columns).ok_or(error)??;
-                parse_rows(&text, find_header(&text, &reading.options.columns)?, reading)?
+                let header = printed::find_spaced_header(&head, choices).ok_or(error)?;
+                let text = printed::with_bars(&text.whole(), header)?;
+                parse_rows(&&*text, find_header(&text, choices)?, reading)?
             }
         },
     };
     let found = source.operations.len() + reading.skipped_rows;
-    match stated_rows.filter(|(_, rows)| *rows != found) {
+    match stated_rows.flatten().filter(|(_, rows)| *rows != found) {
         None => Ok(source),
         Some((line, rows)) => {
             let message = format!(
@@ -51,47 +59,35 @@ pub(crate) fn parse(text: &str, reading: &mut Reading<'_>) -> Result<SourceHisto
 }
 
 fn parse_rows(
-    text: &str,
-    Header { line: header_line, offset, delimiter, mut columns }: Header,
+    text: &dyn Text,
+    Header { line, offset, delimiter, mut columns }: Header,
     reading: &mut Reading<'_>,
 ) -> Result<SourceHistory, SourceError> {
     let mut rows = Rows::default();
-    if text[..offset].contains(char::is_alphanumeric) {
-        rows.source.notes.push(format!("skipped the text before the header on line {header_line}"));
+    let mut window = Window::until(text, |text| text.len() >= offset);
+    if window.text()[..offset].contains(char::is_alphanumeric) {
+        rows.source.notes.push(format!("skipped the text before the header on line {line}"));
     }
-    let text = &text[offset..];
-    let (mut reader, mut record) = (reader(text, delimiter), StringRecord::new());
+    window.advance(offset);
     let mut commas = DecimalCommas::default();
-    loop {
-        // The reader's position is before any blank lines that it is about to skip.
-        let start = &text[reader.position().byte() as usize..];
-        let blank_lines = start.len() - start.trim_start_matches('\n').len();
-        let line = header_line - 1 + reader.position().line() as usize + blank_lines;
-        let at_line = |message| SourceError { line, message };
-        if !reader.read_record(&mut record).map_err(|error| at_line(error.to_string()))? {
-            break;
-        }
-        let rest = &text[reader.position().byte() as usize..];
-        if has_open_quote(&start[blank_lines..start.len() - rest.len()]) {
-            return Err(at_line("a quotation mark is not closed".to_owned()));
-        }
+    try_for_each_record(window, line, delimiter, |line, record| {
         let mut cells: Vec<&str> = record.iter().map(unpadded).collect();
         let is_comment = cells.len() == 1 && cells[0].starts_with('#');
         if is_comment || cells.iter().all(|cell| cell.is_empty()) {
-            continue;
+            return Ok(());
         }
         // Concatenated files repeat the header, possibly with the columns in another order.
-        let is_header = cells.iter().eq(&columns.names);
-        let other = (!is_header).then(|| as_header(&cells, &reading.options.columns)).flatten();
-        if is_header || other.is_some() {
-            columns = other.unwrap_or(columns);
-            rows.accept_columns(&columns, reading).map_err(|it| it.at(line))?;
-            continue;
+        if cells.iter().eq(&columns.names) {
+            return rows.accept_columns(&columns, reading).map_err(|it| it.at(line));
+        }
+        if let Some(other) = as_header(&cells, &reading.options.columns) {
+            columns = other;
+            return rows.accept_columns(&columns, reading).map_err(|it| it.at(line));
         }
         if cells.iter().skip(columns.names.len()).any(|cell| !cell.is_empty()) {
             let message = "the row has more fields than the header; quote a field that contains \
                            the separator";
-            return Err(at_line(message.to_owned()));
+            return Err(SourceError { line, message: message.to_owned() });
         }
         let first = if columns.has_events() { Field::Time } else { Field::Called };
         let positions = [first, Field::Returned].map(|field| columns.position(field));
@@ -104,10 +100,46 @@ fn parse_rows(
                 }
             }
         }
-        rows.push(line, &columns, &cells, &Origin::default(), reading).map_err(|it| it.at(line))?;
-    }
+        rows.push(line, &columns, &cells, &Origin::default(), reading).map_err(|it| it.at(line))
+    })?;
     commas.check()?;
     rows.finish(reading)
+}
+
+/// Visits each record with its line, from the start of a window to the end of its text.
+fn try_for_each_record(
+    mut window: Window<'_>,
+    mut first_line: usize,
+    delimiter: u8,
+    mut visit: impl FnMut(usize, &StringRecord) -> Result<(), SourceError>,
+) -> Result<(), SourceError> {
+    let mut record = StringRecord::new();
+    loop {
+        let text = window.text();
+        let mut reader = reader(text, delimiter);
+        let unfinished = loop {
+            // The reader's position is before any blank lines that it is about to skip.
+            let position = reader.position().clone();
+            let start = &text[position.byte() as usize..];
+            let blank_lines = start.len() - start.trim_start_matches('\n').len();
+            let line = first_line - 1 + position.line() as usize + blank_lines;
+            let at_line = |message| SourceError { line, message };
+            let is_read = reader.read_record(&mut record).map_err(|it| at_line(it.to_string()))?;
+            let rest = &text[reader.position().byte() as usize..];
+            if rest.is_empty() && !window.is_last() {
+                break position;
+            }
+            if !is_read {
+                return Ok(());
+            }
+            if has_open_quote(&start[blank_lines..start.len() - rest.len()]) {
+                return Err(at_line("a quotation mark is not closed".to_owned()));
+            }
+            visit(line, &record)?;
+        };
+        first_line += unfinished.line() as usize - 1;
+        window.advance(unfinished.byte() as usize);
+    }
 }
 
 pub(crate) fn reader(text: &str, delimiter: u8) -> Reader<&[u8]> {
@@ -141,7 +173,8 @@ fn as_header(cells: &[&str], choices: &[ColumnChoice]) -> Option<Columns> {
 }
 
 /// Returns true if one of the first lines names at least two fields.
-pub(crate) fn has_header(text: &str, choices: &[ColumnChoice]) -> bool {
+pub(crate) fn has_header(text: &dyn Text, choices: &[ColumnChoice]) -> bool {
+    let text = &text.head(HEADER_WITHIN + 1);
     let is_header = |header: Header| header.columns.names.len() - header.columns.unread.len() >= 2;
     printed::has_records(text)
         || best_header(text, choices).is_some_and(is_header)

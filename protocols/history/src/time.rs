@@ -257,13 +257,13 @@ pub(crate) fn parse_number(text: &str) -> Option<i128> {
         return None;
     }
     let length = (whole.len() + DECIMALS as usize).saturating_add_signed(exponent.into());
-    let significant = digits().count().min(length);
-    let value = digits().take(significant).try_fold(0_i128, |value, digit| {
-        value.checked_mul(10)?.checked_add(i128::from(digit - b'0'))
+    let significant = (whole.len() + fraction.len()).min(length);
+    // Ten times the limit still fits.
+    let value = digits().take(significant).try_fold(0_u128, |value, digit| {
+        (value <= MAX as u128).then(|| value.wrapping_mul(10) + u128::from(digit - b'0'))
     })?;
-    let value =
-        value.checked_mul(10_i128.checked_pow(u32::try_from(length - significant).ok()?)?)?;
-    (value <= MAX).then_some(sign * value)
+    let scale = 10_u128.checked_pow(u32::try_from(length - significant).ok()?)?;
+    Some(sign * i128::try_from(value.checked_mul(scale)?).ok().filter(|it| *it <= MAX)?)
 }
 
 #[cfg(test)]

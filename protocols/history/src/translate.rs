@@ -75,17 +75,18 @@ impl RecordedHistory {
         rewrite(text, |found| self.name(&found))
     }
 
-    /// Also replaces each time with the file's time and line.
-    pub(crate) fn translate(&self, text: &str) -> String {
+    /// Also replaces each time with the file's time and line. `checked` has the rows of the operations
+    /// that the checker got.
+    pub(crate) fn translate(&self, text: &str, checked: &[usize]) -> String {
         let (mut client, mut lock) = (None, None);
         rewrite(text, |found| {
             match found {
                 Reference::Client(id, _) => client = Some(id),
                 Reference::Lock(id) => lock = Some(id),
-                Reference::Rank(rank) => return self.moment(*self.times.get(rank)?, client, lock),
-                Reference::Operation(checked) => {
-                    let index = *self.evidence.get(checked)?;
-                    return Some(self.place(index, self.source.operations.get(index)?.call));
+                Reference::Rank(rank) => return self.moment(self.times().get(rank)?, client, lock),
+                Reference::Operation(position) => {
+                    let index = *checked.get(position)?;
+                    return Some(self.place(index, self.row(index).call));
                 }
             }
             self.name(&found)
@@ -94,19 +95,19 @@ impl RecordedHistory {
 
     /// Returns the file's name for the client of an operation.
     pub(crate) fn client_of(&self, index: usize) -> String {
-        let Owner { client, incarnation } = self.source.operations[index].process;
+        let Owner { client, incarnation } = self.row(index).process;
         let life = Some(incarnation.0).filter(|life| *life != 1);
         self.name(&Reference::Client(client, life)).unwrap_or_default()
     }
 
     /// Returns the file's name for the lock of an operation.
     pub(crate) fn lock_of(&self, index: usize) -> String {
-        self.name(&Reference::Lock(self.source.operations[index].lock)).unwrap_or_default()
+        self.name(&Reference::Lock(self.row(index).lock)).unwrap_or_default()
     }
 
     /// Describes the call or the return of an operation, by its time and its line.
     pub(crate) fn moment_of(&self, index: usize, time: i128) -> String {
-        let operation = &self.source.operations[index];
+        let operation = self.row(index);
         let event = operation.end.filter(|end| end.time == time).unwrap_or(operation.call);
         let place = self.place(index, event);
         if event.timed { format!("{} ({place})", self.clock.show(time)) } else { place }
@@ -135,12 +136,12 @@ impl RecordedHistory {
         let events = self.source.operations.iter().enumerate().filter_map(|(index, operation)| {
             let event =
                 operation.end.into_iter().chain([operation.call]).find(|it| it.time == time);
-            Some((relevance(operation), index, event?))
+            Some((relevance(&operation), index, event?))
         });
         let mut events: Vec<_> = events.collect();
         // An expiry that was added repeats the line of its grant.
-        if events.first().is_some_and(|(_, index, _)| *index < self.rows().len()) {
-            events.retain(|(_, index, _)| *index < self.rows().len());
+        if events.first().is_some_and(|(_, index, _)| *index < self.row_count) {
+            events.retain(|(_, index, _)| *index < self.row_count);
         }
         let (best, _, event) = *events.iter().max_by_key(|(relevance, ..)| *relevance)?;
         let relevant = events.iter().filter(|(relevance, ..)| *relevance == best).take(3);
@@ -151,7 +152,7 @@ impl RecordedHistory {
 
     /// Names the line of an event, and its operation if the line has several.
     fn place(&self, index: usize, event: SourceEvent) -> String {
-        let on_line = self.rows().iter().filter(|one| one.call.line == event.line);
+        let on_line = self.rows().filter(|one| one.call.line == event.line);
         match on_line.take(2).count() {
             2 => format!("line {}, operation {}", event.line, index + 1),
             _ => format!("line {}", event.line),

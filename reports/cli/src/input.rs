@@ -32,13 +32,19 @@ fn malformed(path: &Path, why: &MalformedText) -> CliError {
     CliError::File(format!("cannot read `{}`: {why}", visible_path(path)))
 }
 
-/// The bytes of an input file.
-pub(crate) fn read_file(path: &Path, max_bytes: u64) -> Result<Vec<u8>, CliError> {
+/// Registers an input file before it is opened, and tells the user if that may block.
+pub(crate) fn announce(path: &Path) -> Result<(), CliError> {
     output::reads(path)?;
-    let name = visible_path(path);
     if is_pipe(path) {
-        output::tell(&format!("`{name}` is a pipe: waiting for a writer"));
+        output::tell(&format!("`{}` is a pipe: waiting for a writer", visible_path(path)));
     }
+    Ok(())
+}
+
+/// The bytes of an input file.
+fn read_file(path: &Path, max_bytes: u64) -> Result<Vec<u8>, CliError> {
+    announce(path)?;
+    let name = visible_path(path);
     read_bytes(path, max_bytes).map_err(|error| {
         let help = match error.kind() == ErrorKind::FileTooLarge && is_pipe(path) {
             true => "\n  help: if Locklab wrote this text, save it to a file and pass that",

@@ -171,6 +171,35 @@ fn judge_reads_standard_input_with_chosen_columns_and_dates() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn judge_reads_more_than_its_memory_or_says_that_it_lacks_some() {
+    let capped = |text: &str, line: &str| {
+        let directory = tempfile::tempdir().expect("a directory");
+        std::fs::write(directory.path().join("big.jsonl"), text).expect("written");
+        let mut shell = std::process::Command::new("sh");
+        shell.args(["-c", &format!("ulimit -d 24000; {line}"), env!("CARGO_BIN_EXE_locklab")]);
+        shell.current_dir(directory.path()).output().expect("it runs")
+    };
+    let padding = " ".repeat(1 << 15);
+    let event = |time: usize| {
+        let (client, event) = (time / 2 % 2, ["acquired", "released"][time % 2]);
+        format!(r#"{{"time":{time},"client":{client},"event":"{event}","_":"{padding}"}}"#) + "\n"
+    };
+    let text = String::from_iter((0..1000).map(event));
+    for line in [r#""$0" judge big.jsonl"#, r#"cat big.jsonl | "$0" judge -"#] {
+        let output = capped(&text, line);
+        assert_eq!(output.status.code(), Some(0), "{line}: {}", stderr(&output));
+        assert!(stdout(&output).contains("1000 operations"), "{}", stdout(&output));
+    }
+    let one_record = format!(r#"{{"_":"{}"}}"#, padding.repeat(1000));
+    let output = capped(&one_record, r#""$0" judge big.jsonl"#);
+    assert_eq!(output.status.code(), Some(2), "{}", stderr(&output));
+    for part in ["`big.jsonl` ran out of memory", "split the file by lock"] {
+        assert!(stderr(&output).contains(part), "{}", stderr(&output));
+    }
+}
+
+#[test]
 fn judge_exit_codes() {
     for (text, code) in [
         (TWO_HOLDERS.replace("40;ok", "40;fail"), 0),

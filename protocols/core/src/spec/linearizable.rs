@@ -69,9 +69,10 @@ mod semantics;
 #[cfg(test)]
 mod tests;
 
-pub use history::{History, LockAction, LockOperation, OperationOutcome};
+pub use history::{History, LockAction, LockOperation, Malformed, OperationOutcome};
 pub use log::HistoryLog;
 pub use mutex::MutexSemantics;
+pub use observations::Replay;
 pub use recorder::Recorder;
 pub use semantics::{LockSemantics, UnknownSemantics};
 

@@ -4,8 +4,8 @@
 //! plus the number of threads. If the client survives this, both processes are one owner. A process
 //! that never names its client takes it from the other processes of its thread.
 
-use super::EdnProblem;
 use super::reader::Form;
+use super::{Call, EdnProblem};
 use crate::source::SourceHistory;
 use locklab_contract::id::{ClientId, Owner};
 use std::collections::BTreeMap;
@@ -14,25 +14,25 @@ use std::collections::BTreeMap;
 #[derive(Default)]
 pub(super) struct Owners {
     processes: Vec<Process>,
-    numbers: BTreeMap<Form, usize>,
+    numbers: BTreeMap<Form<'static>, usize>,
     /// The number of events so far.
     events: usize,
 }
 
 /// A process.
 struct Process {
-    name: Form,
-    client: Option<Form>,
+    name: Form<'static>,
+    client: Option<Form<'static>>,
     /// The number of its first event.
     began: usize,
     /// The number of its first event that left an outcome unknown.
     crashed: Option<usize>,
     /// Its open call.
-    open: Option<usize>,
+    open: Option<Call>,
 }
 
 /// The name of an owner, and whether it names a client rather than a process.
-type Identity<'a> = (bool, &'a Form);
+type Identity<'a> = (bool, &'a Form<'static>);
 
 impl Process {
     fn identity(&self) -> Identity<'_> {
@@ -46,27 +46,27 @@ impl Process {
 
 impl Owners {
     /// Returns the number of a process at its next event.
-    pub(super) fn process(&mut self, name: &Form) -> usize {
+    pub(super) fn process(&mut self, name: &Form<'_>) -> usize {
         self.events += 1;
-        let next = self.processes.len();
-        let number = *self.numbers.entry(name.clone()).or_insert(next);
-        if number == next {
-            let (name, began) = (name.clone(), self.events);
-            self.processes.push(Process { name, client: None, began, crashed: None, open: None });
+        if let Some(number) = self.numbers.get(name) {
+            return *number;
         }
-        number
+        self.numbers.insert(name.detached(), self.processes.len());
+        let (name, began) = (name.detached(), self.events);
+        self.processes.push(Process { name, client: None, began, crashed: None, open: None });
+        self.processes.len() - 1
     }
 
     /// Records the client that an event of a process names.
-    pub(super) fn name(&mut self, process: usize, client: Option<&Form>) {
+    pub(super) fn name(&mut self, process: usize, client: Option<&Form<'_>>) {
         let known = &mut self.processes[process].client;
         if known.is_none() {
-            *known = client.cloned();
+            *known = client.map(Form::detached);
         }
     }
 
     /// Records a call.
-    pub(super) fn invoke(&mut self, process: usize, call: usize) -> Result<(), EdnProblem> {
+    pub(super) fn invoke(&mut self, process: usize, call: Call) -> Result<(), EdnProblem> {
         let process = &mut self.processes[process];
         if process.open.replace(call).is_some() {
             return Err(EdnProblem::Busy(process.name.to_string()));
@@ -79,12 +79,17 @@ impl Owners {
     }
 
     /// Returns the open call of a process, which ends.
-    pub(super) fn end(&mut self, process: usize, unknown: bool) -> Option<usize> {
+    pub(super) fn end(&mut self, process: usize, unknown: bool) -> Option<Call> {
         let process = &mut self.processes[process];
         if unknown {
             process.crashed.get_or_insert(self.events);
         }
         process.open.take()
+    }
+
+    /// Returns the calls that never completed.
+    pub(super) fn open_calls(&self) -> Vec<Call> {
+        self.processes.iter().filter_map(|process| process.open).collect()
     }
 
     /// Returns the owner of each process, and records the names of the owners in `source`.

@@ -6,25 +6,33 @@
 //! compared. Tags and metadata are dropped, which turns a record (`#jepsen.history.Op{...}`) into a
 //! map.
 
+use std::borrow::Cow;
 use std::fmt;
 
 /// A form.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Form {
+pub(super) enum Form<'a> {
     /// A keyword, without its colon.
-    Keyword(String),
+    Keyword(Cow<'a, str>),
     /// An integer.
     Integer(i128),
     /// A string, as it is written between its quotes.
-    Text(String),
-    /// Keys and values, in their order.
-    Map(Vec<(Form, Form)>),
+    Text(Cow<'a, str>),
+    /// Each key, followed by its value.
+    Map(Vec<Self>),
     /// A vector or a list.
-    Vector(Vec<Form>),
+    Vector(Vec<Self>),
     /// `nil`.
     Nil,
     /// Anything else, as it is written.
-    Other(String),
+    Other(Cow<'a, str>),
+}
+
+/// A form, with the line on which it begins and its text.
+pub(super) struct Located<'a> {
+    pub(super) line: usize,
+    pub(super) text: &'a str,
+    pub(super) form: Form<'a>,
 }
 
 /// A syntax error: its line and its description.
@@ -40,18 +48,25 @@ pub(super) struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    pub(super) fn new(text: &'a str) -> Self {
-        Self { rest: text, line: 1 }
+    /// Takes a text that begins on this line.
+    pub(super) fn new(text: &'a str, line: usize) -> Self {
+        Self { rest: text, line }
     }
 
-    /// Returns the next form and the line on which it begins, or `None` at the end of the text.
-    pub(super) fn next(&mut self) -> Result<Option<(usize, Form)>, Problem> {
+    /// Returns the next form, or `None` at the end of the text.
+    pub(super) fn next(&mut self) -> Result<Option<Located<'a>>, Problem> {
         self.skip_blank(DEPTH)?;
-        if self.rest.is_empty() {
+        let Self { rest: begins, line } = *self;
+        if begins.is_empty() {
             return Ok(None);
         }
-        let line = self.line;
-        self.form(DEPTH).map(|form| Some((line, form)))
+        let form = self.form(DEPTH)?;
+        Ok(Some(Located { line, text: &begins[..begins.len() - self.rest.len()], form }))
+    }
+
+    /// Returns the text that was not read yet.
+    pub(super) fn rest(&self) -> &'a str {
+        self.rest
     }
 
     /// Opens a vector of forms, if one begins here: its elements can be read by [`Self::next`].
@@ -113,7 +128,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn form(&mut self, depth: usize) -> Result<Form, Problem> {
+    fn form(&mut self, depth: usize) -> Result<Form<'a>, Problem> {
         let Some(depth) = depth.checked_sub(1) else {
             return self.fail("forms are nested too deeply");
         };
@@ -127,8 +142,7 @@ impl<'a> Reader<'a> {
                 if forms.len() % 2 == 1 {
                     return self.fail("a map has a key without a value");
                 }
-                let mut forms = forms.into_iter();
-                Ok(Form::Map(std::iter::from_fn(|| forms.next().zip(forms.next())).collect()))
+                Ok(Form::Map(forms))
             }
             '[' => self.forms(']', depth).map(Form::Vector),
             '(' => self.forms(')', depth).map(Form::Vector),
@@ -147,9 +161,9 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads the forms up to a closing bracket; the opening one is next.
-    fn forms(&mut self, close: char, depth: usize) -> Result<Vec<Form>, Problem> {
+    fn forms(&mut self, close: char, depth: usize) -> Result<Vec<Form<'a>>, Problem> {
         self.bump();
-        let mut forms = Vec::new();
+        let mut forms = Vec::with_capacity(if close == '}' { 16 } else { 0 });
         loop {
             self.skip_blank(depth)?;
             match self.peek() {
@@ -164,18 +178,18 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns what was read since the text began here, as it is written.
-    fn written(&self, begins: &str) -> Form {
-        Form::Other(begins[..begins.len() - self.rest.len()].to_owned())
+    fn written(&self, begins: &'a str) -> Form<'a> {
+        Form::Other(begins[..begins.len() - self.rest.len()].into())
     }
 
-    fn string(&mut self) -> Result<Form, Problem> {
+    fn string(&mut self) -> Result<Form<'a>, Problem> {
         self.bump();
         let begins = self.rest;
         loop {
             let read = begins.len() - self.rest.len();
             match self.bump() {
                 None => return self.fail("the text ends within a string"),
-                Some('"') => return Ok(Form::Text(begins[..read].to_owned())),
+                Some('"') => return Ok(Form::Text(begins[..read].into())),
                 Some('\\') => _ = self.bump(),
                 Some(_) => {}
             }
@@ -183,7 +197,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads what begins with `#`: a set, a tagged element, or one of Clojure's own forms.
-    fn dispatch(&mut self, depth: usize) -> Result<Form, Problem> {
+    fn dispatch(&mut self, depth: usize) -> Result<Form<'a>, Problem> {
         let begins = self.rest;
         self.bump();
         match self.peek() {
@@ -208,55 +222,73 @@ impl<'a> Reader<'a> {
 
     /// Reads the characters up to the next blank, bracket or quote.
     fn word(&mut self) -> &'a str {
-        let ends = |next: char| next.is_whitespace() || "()[]{}\",;".contains(next);
+        let ends = |next: char| {
+            next.is_whitespace()
+                || matches!(next, '(' | ')' | '[' | ']' | '{' | '}' | '"' | ',' | ';')
+        };
         let (word, rest) = self.rest.split_at(self.rest.find(ends).unwrap_or(self.rest.len()));
         self.rest = rest;
         word
     }
 
-    fn atom(&mut self) -> Form {
+    fn atom(&mut self) -> Form<'a> {
         let word = self.word();
         if let Some(keyword) = word.strip_prefix(':') {
-            return Form::Keyword(keyword.to_owned());
+            return Form::Keyword(keyword.into());
         }
         if word == "nil" {
             return Form::Nil;
         }
         let digits = word.strip_suffix('N').unwrap_or(word);
-        digits.parse().map_or_else(|_| Form::Other(word.to_owned()), Form::Integer)
+        digits.parse().map_or_else(|_| Form::Other(word.into()), Form::Integer)
     }
 }
 
-impl Form {
+impl Form<'_> {
+    /// Returns a copy that does not borrow the text.
+    pub(super) fn detached(&self) -> Form<'static> {
+        let owned = |text: &str| Cow::Owned(text.to_owned());
+        match self {
+            Self::Keyword(name) => Form::Keyword(owned(name)),
+            Self::Integer(number) => Form::Integer(*number),
+            Self::Text(text) => Form::Text(owned(text)),
+            Self::Map(forms) => Form::Map(forms.iter().map(Self::detached).collect()),
+            Self::Vector(forms) => Form::Vector(forms.iter().map(Self::detached).collect()),
+            Self::Nil => Form::Nil,
+            Self::Other(text) => Form::Other(owned(text)),
+        }
+    }
+
+    fn pairs(&self) -> impl Iterator<Item = (&str, &Self)> {
+        let forms = if let Form::Map(forms) = self { &forms[..] } else { &[] };
+        forms.as_chunks().0.iter().filter_map(|[key, value]| Some((key.keyword()?, value)))
+    }
+
     /// Returns the value of a keyword in a map; `nil` if there is none.
-    pub(super) fn get(&self, key: &str) -> &Form {
-        let Form::Map(pairs) = self else {
-            return &Form::Nil;
-        };
-        let found = pairs.iter().find(|(name, _)| matches!(name, Form::Keyword(k) if k == key));
-        found.map_or(&Form::Nil, |(_, value)| value)
+    #[inline]
+    pub(super) fn get(&self, key: &str) -> &Self {
+        self.pairs().find(|(name, _)| *name == key).map_or(&Form::Nil, |(_, value)| value)
     }
 
     /// Returns the keyword keys of a map, without their colons.
     pub(super) fn keys(&self) -> impl Iterator<Item = &str> {
-        let pairs = if let Form::Map(pairs) = self { &pairs[..] } else { &[] };
-        pairs.iter().filter_map(|(key, _)| key.keyword())
+        self.pairs().map(|(key, _)| key)
     }
 
     /// Returns the form, unless it is `nil`.
-    pub(super) fn present(&self) -> Option<&Form> {
+    pub(super) fn present(&self) -> Option<&Self> {
         (!matches!(self, Form::Nil)).then_some(self)
     }
 
     /// Returns the form, or the other one if it is `nil`.
-    pub(super) fn or<'a>(&'a self, other: &'a Form) -> &'a Form {
+    pub(super) fn or<'a>(&'a self, other: &'a Self) -> &'a Self {
         self.present().unwrap_or(other)
     }
 
     /// Returns the form as text, without the quotes of a string.
     pub(super) fn plain_text(&self) -> String {
         match self {
-            Form::Text(text) => text.clone(),
+            Form::Text(text) => text.to_string(),
             Form::Vector(forms) => {
                 format!("[{}]", forms.iter().map(Form::to_string).collect::<Vec<_>>().join(" "))
             }
@@ -282,7 +314,7 @@ impl Form {
 }
 
 /// Shows what processes are named by.
-impl fmt::Display for Form {
+impl fmt::Display for Form<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Keyword(name) => write!(f, ":{name}"),
@@ -300,10 +332,10 @@ impl fmt::Display for Form {
 mod tests {
     use super::*;
 
-    fn read(text: &str) -> Result<Vec<Form>, Problem> {
-        let mut reader = Reader::new(text);
+    fn read(text: &str) -> Result<Vec<Form<'_>>, Problem> {
+        let mut reader = Reader::new(text, 1);
         let mut forms = Vec::new();
-        while let Some((_, form)) = reader.next()? {
+        while let Some(Located { form, .. }) = reader.next()? {
             forms.push(form);
         }
         Ok(forms)
@@ -318,10 +350,10 @@ mod tests {
         assert_eq!(forms[0].get("a"), &Form::Integer(1));
         let Form::Vector(values) = forms[0].get("b") else { panic!("{forms:?}") };
         assert_eq!(values[..2], [Form::Nil, Form::Integer(-2)]);
-        assert_eq!(values[2], Form::Text("x\\\"]".to_owned()));
-        let written = ["1.5", "\\[", "sym", "true"].map(|text| Form::Other(text.to_owned()));
+        assert_eq!(values[2], Form::Text("x\\\"]".into()));
+        let written = ["1.5", "\\[", "sym", "true"].map(|text| Form::Other(text.into()));
         assert_eq!(values[3..], written);
-        assert_eq!(forms[1], Form::Other("#{1 2}".to_owned()));
+        assert_eq!(forms[1], Form::Other("#{1 2}".into()));
         assert_eq!(forms[2].get("c").number(), Some(3));
     }
 

@@ -236,7 +236,7 @@ fn rejects_an_order_that_timestamps_cannot_repair() {
 fn reads_a_top_level_fence_and_reports_other_keys() {
     let text = "{:type :invoke :f :lock :process 0 :index 0}
                 {:type :ok :f :lock :process 0 :fence 7 :shard 1 :value {:epoch 2}}";
-    let source = parse_edn(text, &mut parse_nanos).unwrap();
-    assert_eq!(source.operations[0].outcome, OperationOutcome::Ok(Some(Token(7))));
+    let source = parse_edn(&text, &mut parse_nanos, &mut |_, _| 0).unwrap();
+    assert_eq!(source.operations.get(0).outcome, OperationOutcome::Ok(Some(Token(7))));
     assert_eq!(Vec::from_iter(source.ignored_fields), ["epoch", "shard"]);
 }

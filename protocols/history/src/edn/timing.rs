@@ -10,7 +10,9 @@ use crate::source::SourceEvent;
 /// The events read so far, in the order of the file.
 #[derive(Default)]
 pub(super) struct Timing {
-    stamps: Vec<(usize, Option<i128>)>,
+    /// The time of the last event, as moved to follow the order of the file.
+    previous: Option<i128>,
+    has_untimed_event: bool,
     /// The latest time of each process.
     of_process: Vec<Option<i128>>,
     latest: Option<i128>,
@@ -21,15 +23,23 @@ pub(super) struct Timing {
     index_goes_back: Option<usize>,
 }
 
+/// An event, placed after the one before it in the file.
+#[derive(Clone, Copy)]
+pub(super) struct Stamp {
+    pub(super) event: SourceEvent,
+    /// How much later it is than its `:time`.
+    pub(super) delay: i128,
+}
+
 impl Timing {
-    /// Records an event and returns its position.
+    /// Records an event.
     pub(super) fn push(
         &mut self,
         line: usize,
         process: usize,
         time: Option<i128>,
         index: Option<u64>,
-    ) -> Result<usize, EdnProblem> {
+    ) -> Result<Stamp, EdnProblem> {
         if self.of_process.len() <= process {
             self.of_process.resize(process + 1, None);
         }
@@ -50,13 +60,17 @@ impl Timing {
             self.index_goes_back.get_or_insert(line);
         }
         self.latest_index = self.latest_index.max(index);
-        self.stamps.push((line, time));
-        Ok(self.stamps.len() - 1)
+        self.has_untimed_event |= time.is_none();
+        let moved = time.max(self.previous.map(|previous| previous + 1)).unwrap_or(0);
+        self.previous = Some(moved);
+        let event = SourceEvent { line, time: moved, timed: time.is_some() };
+        Ok(Stamp { event, delay: time.map_or(0, |time| moved - time) })
     }
 
-    /// Returns the event at each position. Adds a note if the order of the file was not used.
-    pub(super) fn events(&self, notes: &mut Vec<String>) -> Result<Vec<SourceEvent>, EdnError> {
-        let untimed = self.stamps.iter().any(|(_, time)| time.is_none());
+    /// Returns true if the order of the file counts. Otherwise it adds a note, and the delays of the
+    /// events must be taken back.
+    pub(super) fn keeps_order(&self, notes: &mut Vec<String>) -> Result<bool, EdnError> {
+        let untimed = self.has_untimed_event;
         if let Some(line) = self.time_goes_back.or(self.index_goes_back).filter(|_| untimed) {
             let problem = EdnProblem::Operation(
                 ":time or :index goes backwards, and not every event has a :time, so the order of \
@@ -70,13 +84,6 @@ impl Timing {
                  line; this assumes that all processes share one clock"
             ));
         }
-        let mut previous: Option<i128> = None;
-        let events = self.stamps.iter().map(|&(line, stamp)| {
-            let earliest = previous.filter(|_| self.time_goes_back.is_none()).map(|time| time + 1);
-            let time = stamp.max(earliest).unwrap_or(0);
-            previous = Some(time);
-            SourceEvent { line, time, timed: stamp.is_some() }
-        });
-        Ok(events.collect())
+        Ok(self.time_goes_back.is_none())
     }
 }

@@ -7,14 +7,15 @@
 //! 2026-01-05 10:00:00,120{GMT}  INFO  [jepsen worker 0] jepsen.util: 0  :invoke  :acquire  nil
 //! ```
 
-use super::tokens::{first_form, tokens};
+use crate::edn::tokens::{first_form, tokens};
 use crate::source::SourceError;
 
 const TYPES: [&str; 4] = [":invoke", ":ok", ":fail", ":info"];
 
 pub(super) fn has_events(text: &str) -> bool {
     let mut invocations = text.lines().filter(|line| line.contains(":invoke"));
-    invocations.any(|line| columns(line).is_some() || logged_map(line).is_some())
+    text.contains(":invoke")
+        && invocations.any(|line| columns(line).is_some() || logged_map(line).is_some())
 }
 
 /// Rewrites the events as EDN, line for line. Also returns the number of other lines.

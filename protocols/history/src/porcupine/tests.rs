@@ -3,7 +3,7 @@ use crate::source::parse_nanos;
 use locklab_core::spec::linearizable::{Budget, History, HistoryVerdict, MutexSemantics, check};
 
 fn read_porcupine(text: &str) -> Result<History, String> {
-    let source = parse_porcupine(text, &mut parse_nanos).map_err(|error| error.to_string())?;
+    let source = parse_porcupine(&text, &mut parse_nanos).map_err(|error| error.to_string())?;
     Ok(source.to_history_in_nanos())
 }
 
@@ -73,14 +73,17 @@ fn reads_tokens_and_reports_other_fields() {
     let parse = |fields: &str| {
         let text = TWO_HOLDERS.replace("true", &format!("true,{fields}"));
         let text = text.replace(r#""key""#, r#""TTL":5,"key""#);
-        parse_porcupine(&text, &mut parse_nanos).expect("a history")
+        parse_porcupine(&text.as_str(), &mut parse_nanos).expect("a history")
     };
     let fenced = parse(r#""Fence":7,"Epoch":1"#);
-    assert_eq!(fenced.operations[0].outcome, OperationOutcome::Ok(Some(Token(7))));
+    assert_eq!(fenced.operations.get(0).outcome, OperationOutcome::Ok(Some(Token(7))));
     assert_eq!(Vec::from_iter(fenced.ignored_fields), ["Input.TTL", "Output.Epoch"]);
-    assert_eq!(fenced.operations[1].call.line, 3);
+    assert_eq!(fenced.operations.get(1).call.line, 3);
     let unset = parse(r#""Fence":0"#);
-    assert_eq!((unset.operations[0].outcome, unset.notes.len()), (OperationOutcome::Ok(None), 1));
+    assert_eq!(
+        (unset.operations.get(0).outcome, unset.notes.len()),
+        (OperationOutcome::Ok(None), 1)
+    );
 }
 
 #[test]

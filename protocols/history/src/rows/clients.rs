@@ -5,6 +5,8 @@
 use crate::details::is_grant;
 use crate::row::without_zero_fraction;
 use crate::source::SourceOperation;
+use crate::store::{Map, Operations};
+use indexmap::Equivalent;
 use locklab_contract::id::ClientId;
 use locklab_core::spec::linearizable::LockAction;
 use std::borrow::Cow;
@@ -13,38 +15,59 @@ use std::collections::BTreeMap;
 /// The writers of rows. Each has the name that a collector gave it and the name that it logged.
 #[derive(Default)]
 pub(super) struct Clients {
-    ids: BTreeMap<String, BTreeMap<String, ClientId>>,
-    /// The first writer with the same name from a collector, for each writer.
-    sources: BTreeMap<ClientId, ClientId>,
+    /// The names of each writer, by its id, and the first writer with the same name from a collector.
+    writers: Map<(String, String), ClientId>,
+    /// That writer for each name from a collector.
+    sources: Map<String, ClientId>,
+}
+
+/// The names of a writer in a row. One of them is usually empty.
+#[derive(Hash)]
+struct Names<'a>(&'a str, &'a str);
+
+impl Equivalent<(String, String)> for Names<'_> {
+    fn equivalent(&self, (outer, own): &(String, String)) -> bool {
+        // An empty string has no valid address, which makes `memcmp` with AVX-512 very slow.
+        let is_same =
+            |one: &str, other: &str| if one.is_empty() { other.is_empty() } else { one == other };
+        is_same(self.0, outer) && is_same(self.1, own)
+    }
 }
 
 impl Clients {
     /// Returns `None` if both names are empty.
     pub(super) fn id(&mut self, (outer, own): (&str, Cow<'_, str>)) -> Option<ClientId> {
         let own = without_zero_fraction(&own);
-        if let Some(id) = self.ids.get(outer).and_then(|ids| ids.get(own)) {
-            return Some(*id);
+        if let Some(index) = self.writers.get_index_of(&Names(outer, own)) {
+            return Some(ClientId::at(index));
         }
         let id =
-            (!outer.is_empty() || !own.is_empty()).then(|| ClientId::at(self.sources.len()))?;
-        let siblings = self.ids.entry(outer.to_owned()).or_default();
-        let sibling = siblings.values().next().filter(|_| !outer.is_empty());
-        self.sources.insert(id, sibling.map_or(id, |it| self.sources[it]));
-        siblings.insert(own.to_owned(), id);
+            (!outer.is_empty() || !own.is_empty()).then(|| ClientId::at(self.writers.len()))?;
+        let source = match outer.is_empty() {
+            true => id,
+            false => *self.sources.entry(outer.to_owned()).or_insert(id),
+        };
+        self.writers.insert((outer.to_owned(), own.to_owned()), source);
         Some(id)
     }
 
     /// Returns the same id for all writers that a collector gave one name.
     pub(super) fn source_of(&self, id: ClientId) -> ClientId {
-        self.sources[&id]
+        self.writers[id.index()]
     }
 
     /// Merges the writers that are one client, and returns the names of the clients.
-    pub(super) fn finish(self, operations: &mut [SourceOperation]) -> BTreeMap<ClientId, String> {
+    pub(super) fn finish(self, operations: &mut Operations) -> BTreeMap<ClientId, String> {
         let (mut names, mut merged) = (BTreeMap::new(), BTreeMap::new());
-        let ends = ends(operations);
-        for (outer, mut ids) in self.ids {
-            ids.retain(|_, id| ends.contains_key(id));
+        let mut has_rows = vec![false; self.writers.len()];
+        operations.iter().for_each(|it| has_rows[it.process.client.index()] = true);
+        let mut streams: BTreeMap<String, BTreeMap<String, ClientId>> = BTreeMap::new();
+        for (index, (outer, own)) in
+            self.writers.into_keys().enumerate().filter(|it| has_rows[it.0])
+        {
+            streams.entry(outer).or_default().insert(own, ClientId::at(index));
+        }
+        for (outer, ids) in streams {
             // Logged names divide a collector's stream only if every event has one.
             let is_divided = outer.is_empty() || ids.len() > 1 && !ids.contains_key("");
             let first = ids.values().next().copied();
@@ -63,18 +86,19 @@ impl Clients {
     }
 }
 
-fn rename(operations: &mut [SourceOperation], new_ids: &BTreeMap<ClientId, ClientId>) {
-    for client in
-        operations.iter_mut().filter(|_| !new_ids.is_empty()).map(|it| &mut it.process.client)
-    {
-        *client = new_ids.get(client).copied().unwrap_or(*client);
+fn rename(operations: &mut Operations, new_ids: &BTreeMap<ClientId, ClientId>) {
+    if !new_ids.is_empty() {
+        operations.update(|_, operation, _| {
+            let client = &mut operation.process.client;
+            *client = new_ids.get(client).copied().unwrap_or(*client);
+        });
     }
 }
 
 /// Returns the first and the last operation of each client.
-fn ends(operations: &[SourceOperation]) -> BTreeMap<ClientId, [&SourceOperation; 2]> {
+fn ends(operations: &Operations) -> BTreeMap<ClientId, [SourceOperation; 2]> {
     let mut ends = BTreeMap::new();
-    for operation in operations {
+    for operation in operations.iter() {
         let [first, last] = ends.entry(operation.process.client).or_insert([operation; 2]);
         if operation.call.time < first.call.time {
             *first = operation;
@@ -88,7 +112,7 @@ fn ends(operations: &[SourceOperation]) -> BTreeMap<ClientId, [&SourceOperation;
 /// Maps each client that is named after a rotated file to the client of the file that continues it.
 fn rotated(
     names: &BTreeMap<ClientId, String>,
-    operations: &[SourceOperation],
+    operations: &Operations,
 ) -> BTreeMap<ClientId, ClientId> {
     let mut files: BTreeMap<String, Vec<ClientId>> = BTreeMap::new();
     for (id, stem) in names.iter().filter_map(|(id, name)| Some((*id, without_rotation(name)?))) {
@@ -104,7 +128,7 @@ fn rotated(
         let continues = |pair: &[ClientId]| {
             let (last, first) = (ends[&pair[0]][1], ends[&pair[1]][0]);
             let is_released = last.action == LockAction::Release;
-            last.call.time <= first.call.time && (is_released || !is_grant(first))
+            last.call.time <= first.call.time && (is_released || !is_grant(&first))
         };
         if let Some((newest, older)) = ids.split_last().filter(|_| ids.windows(2).all(continues)) {
             new_ids.extend(older.iter().map(|id| (*id, *newest)));

@@ -2,12 +2,13 @@
 
 use super::Rows;
 use crate::columns::{Field, is_among};
-use crate::details::{Kind, succeeded};
+use crate::details::{Detail, Kind, succeeded};
 use crate::messages::in_message;
 use crate::problem::Problem;
 use crate::reading::Reading;
 use crate::row::Row;
 use crate::source::{SourceError, SourceOperation};
+use crate::store::{Packed, sorted};
 use crate::time::SECOND;
 use crate::words::{Verb, is_lock_noun};
 use locklab_contract::id::{ClientId, LockId};
@@ -157,53 +158,48 @@ impl Rows {
 
     /// Takes back the events that name no lock, if others do. A program often repeats its library's
     /// message in its own words.
-    pub(super) fn withdraw_unnamed(
-        &mut self,
-        reading: &mut Reading<'_>,
-    ) -> Result<(), SourceError> {
+    pub(super) fn withdraw_unnamed(&mut self) -> Result<(), SourceError> {
         let unnamed = self.locks.get("").filter(|_| self.locks.len() > 1).map(|at| LockId::at(*at));
         let Some(unnamed) = unnamed else { return Ok(()) };
-        self.locks.remove("");
-        let operations = std::mem::take(&mut self.source.operations);
-        for (operation, detail) in operations.into_iter().zip(std::mem::take(&mut reading.details))
-        {
-            let (line, time) = (operation.call.line, Some(operation.call.time));
-            if operation.lock != unnamed {
-                self.source.operations.push(operation);
-                reading.details.push(detail);
-                continue;
-            }
-            if !detail.is_logged {
-                return Err(Problem::UnnamedLock.at(line));
-            }
-            self.skipped += 1;
-            self.candidates.extend(claim_of(&operation, detail.kind).map(|claim| Candidate {
-                unread: Unread { line, claim, time, text: String::new() },
-                client: Some(operation.process.client),
-                has_noun: true,
-            }));
+        self.locks.shift_remove("");
+        let is_wrong =
+            |(it, detail): &(SourceOperation, Detail)| it.lock == unnamed && !detail.is_logged;
+        if let Some((operation, _)) = self.source.operations.rows().find(is_wrong) {
+            return Err(Problem::UnnamedLock.at(operation.call.line));
         }
+        self.source.operations.retain(|_, operation, detail| {
+            if operation.lock == unnamed {
+                let (line, time) = (operation.call.line, Some(operation.call.time));
+                self.skipped += 1;
+                self.candidates.extend(claim_of(operation, detail.kind).map(|claim| Candidate {
+                    unread: Unread { line, claim, time, text: String::new() },
+                    client: Some(operation.process.client),
+                    has_noun: true,
+                }));
+            }
+            operation.lock != unnamed
+        });
         Ok(())
     }
 
     /// Returns the candidates that are about a lock, and do not repeat an event that was read.
-    pub(super) fn unread(&mut self, reading: &Reading<'_>) -> Vec<Unread> {
+    pub(super) fn unread(&mut self) -> Vec<Unread> {
         let mut candidates = std::mem::take(&mut self.candidates);
         candidates.retain(|it| it.has_noun || self.lock_in(&it.unread.text).is_some());
-        let rows = self.source.operations.iter().zip(&reading.details);
-        let events = rows.take_while(|_| !candidates.is_empty()).filter_map(|(it, detail)| {
-            let client = self.clients.source_of(it.process.client);
-            Some(((client, claim_of(it, detail.kind)?, it.call.time), it.lock))
-        });
-        let mut events = Vec::from_iter(events);
-        events.sort_unstable();
+        let key =
+            |client, claim, time| [self.clients.source_of(client).0.into(), claim as i128, time];
+        let rows = self.source.operations.rows().take_while(|_| !candidates.is_empty());
+        let events = Packed::from_iter(sorted(rows.filter_map(|(it, detail)| {
+            let [client, claim, time] =
+                key(it.process.client, claim_of(&it, detail.kind)?, it.call.time);
+            Some([client, claim, time, it.lock.0.into()])
+        })));
         let is_echo = |Candidate { unread, client, .. }: &Candidate| {
             let Some((client, time)) = client.zip(unread.time) else { return false };
-            let at = |time| (self.clients.source_of(client), unread.claim, time);
-            let near = &events[events.partition_point(|it| it.0 < at(time - SECOND))..];
+            let [from, until] = [time - SECOND, time + SECOND + 1]
+                .map(|time| events.count_below(key(client, unread.claim, time)));
             let lock = self.lock_in(&unread.text);
-            let mut near = near.iter().take_while(|it| it.0 <= at(time + SECOND));
-            near.any(|it| lock.is_none_or(|lock| lock == it.1))
+            (from..until).any(|at| lock.is_none_or(|lock| events.row(at).get(3) == lock.0.into()))
         };
         let mut unread =
             Vec::from_iter(candidates.iter().filter(|it| !is_echo(it)).map(|it| it.unread.clone()));

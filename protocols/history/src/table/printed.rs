@@ -9,7 +9,7 @@ use crate::log::collector::Origin;
 use crate::reading::Reading;
 use crate::rows::Rows;
 use crate::source::{SourceError, SourceHistory};
-use std::borrow::Cow;
+use crate::text::Text;
 
 fn is_box(sign: char) -> bool {
     ('\u{2500}'..='\u{257f}').contains(&sign)
@@ -37,12 +37,10 @@ fn starts_record(line: &str) -> bool {
 }
 
 /// Blanks the rules, row counts and what the client prints after them. Also returns the line of
-/// the last row count, and the sum of all.
-pub(super) fn without_decoration(text: &str) -> (Cow<'_, str>, Option<(usize, usize)>) {
-    let is_printed = |line| is_rule(line) || row_count(line).is_some() || starts_record(line);
-    if !text.lines().any(is_printed) {
-        return (Cow::Borrowed(text), None);
-    }
+/// the last row count, and the sum of all. Returns `None` for a text that has none of these.
+pub(super) fn without_decoration(text: &dyn Text) -> Option<(String, Option<(usize, usize)>)> {
+    let is_printed = |line: &str| is_rule(line) || row_count(line).is_some() || starts_record(line);
+    let text = text.blocks().any(|block| block.lines().any(is_printed)).then(|| text.whole())?;
     let (mut plain, mut stated, mut is_after_table) = (String::new(), None, false);
     for (line, number) in text.lines().zip(1..) {
         let is_row = line.contains(['|', '│', '\t']) || line.matches([',', ';']).count() >= 4;
@@ -58,7 +56,7 @@ pub(super) fn without_decoration(text: &str) -> (Cow<'_, str>, Option<(usize, us
         }
         plain.push('\n');
     }
-    (Cow::Owned(plain), stated)
+    Some((plain, stated))
 }
 
 pub(super) fn has_records(text: &str) -> bool {
@@ -103,12 +101,11 @@ pub(super) fn find_spaced_header(
     })
 }
 
-/// Puts bars between columns that only spaces separate. Returns `None` without such a header.
+/// Puts bars between the columns of the header that [`find_spaced_header`] found.
 pub(super) fn with_bars(
     text: &str,
-    choices: &[ColumnChoice],
-) -> Option<Result<String, SourceError>> {
-    let (start, starts, count) = find_spaced_header(text, choices)?;
+    (start, starts, count): (usize, Vec<usize>, usize),
+) -> Result<String, SourceError> {
     let row = |(at, line): (usize, &str)| {
         if at < start || line.trim().is_empty() || is_rule(line) {
             return Ok("\n".to_owned());
@@ -119,7 +116,7 @@ pub(super) fn with_bars(
             cells.ok_or_else(|| SourceError { line: at + 1, message: message.to_owned() })?;
         Ok(format!(" {}\n", cells.join(" | ")))
     };
-    Some(text.lines().enumerate().map(row).collect())
+    text.lines().enumerate().map(row).collect()
 }
 
 /// The positions, in characters, at which the strokes of a rule begin.

@@ -125,27 +125,37 @@ impl Clock {
 
     /// Takes the year of dates without one for a common year, unless a time is on 29 February.
     /// Returns the start of March, if there are times on both sides of it.
-    pub(crate) fn skip_leap_day(&mut self, times: Vec<&mut i128>) -> Option<i128> {
+    pub(crate) fn skip_leap_day(
+        &mut self,
+        times: impl Iterator<Item = i128> + Clone,
+    ) -> Option<i128> {
         let day = calendar::leap_day();
-        let is_open = times.iter().any(|time| **time < day.start)
-            && times.iter().any(|time| **time >= day.end)
-            && !times.iter().any(|time| day.contains(time));
+        let is_open = times.clone().any(|time| time < day.start)
+            && times.clone().any(|time| time >= day.end)
+            && !times.clone().any(|time| day.contains(&time));
         self.leap_day = is_open.then_some(day.start);
-        for time in times.into_iter().filter(|time| is_open && **time >= day.end) {
-            *time -= calendar::DAY;
-        }
         self.leap_day
     }
 
-    /// Returns the two units of the first and the last time, if all the sorted times are dates of
+    /// Moves a time of the file that is after a skipped leap day.
+    pub(crate) fn close_leap_day(self, time: &mut i128) {
+        if self.leap_day.is_some_and(|start| *time >= start) {
+            *time -= calendar::DAY;
+        }
+    }
+
+    /// Returns the two units of the first and the last time, if all the times are dates of
     /// one recording but in different units. Their order would be meaningless.
-    pub(crate) fn mixed_units(times: &[i128]) -> Option<(TimeUnit, TimeUnit)> {
-        let date = |time: &i128| {
-            TimeUnit::ALL.into_iter().find_map(|unit| Some((unit, unit.as_date(*time)?)))
+    pub(crate) fn mixed_units(
+        mut times: impl Iterator<Item = i128> + Clone,
+    ) -> Option<(TimeUnit, TimeUnit)> {
+        let date = |time: i128| {
+            TimeUnit::ALL.into_iter().find_map(|unit| Some((unit, unit.as_date(time)?)))
         };
-        let ((first, start), (last, _)) = (date(times.first()?)?, date(times.last()?)?);
+        let ((first, start), (last, _)) =
+            (date(times.clone().min()?)?, date(times.clone().max()?)?);
         let is_near = |time| date(time).is_some_and(|(_, at)| (at - start).abs() < PLAUSIBLE_SPAN);
-        (first != last && times.iter().all(is_near)).then_some((first, last))
+        (first != last && times.all(is_near)).then_some((first, last))
     }
 
     /// Returns an error if the timestamps omit a part of the date that may have changed.

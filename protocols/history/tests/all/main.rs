@@ -9,6 +9,8 @@ mod formats_agree;
 mod leases;
 mod lock_names;
 mod logs;
+mod long;
+mod pieces;
 mod simulated;
 
 use locklab_contract::text::parse_duration;

@@ -1,8 +1,11 @@
 //! `locklab judge`: checks a lock history that was recorded elsewhere.
 
+mod file;
+#[cfg(unix)]
+mod worker;
+
 use crate::error::CliError;
 use crate::history::judged;
-use crate::input::read_file;
 use crate::output::{self, Output};
 use clap::{Args, ValueEnum};
 use locklab_contract::text::parse_duration;
@@ -14,30 +17,14 @@ use locklab_formats::report::ReportFailure;
 use locklab_formats::tables::painted;
 use locklab_history::{
     ColumnChoice, DateOrder, EventPattern, Format, HistoryReport, ReadOptions, RecordedHistory,
-    SourceError, TimeUnit, UtcOffset,
+    TimeUnit, UtcOffset,
 };
-use locklab_scenarios::input::{decode, read_stream};
 use locklab_scenarios::program;
 use locklab_scenarios::story::{self, ALL_TIME};
 use locklab_text::terminal::{Terminal, TextStyle, many};
 use locklab_text::visible::{visible, visible_path};
-use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::time::Duration;
-
-/// Histories of a million operations exceed the limit for other files.
-const MAX_HISTORY_BYTES: u64 = 1 << 30;
-
-/// The longest line that an error message quotes, in bytes.
-const MAX_QUOTED_LINE: usize = 300;
-
-/// The first bytes of each kind of compressed file, and the command that prints its content.
-const COMPRESSED: [(&[u8], &str); 4] = [
-    (b"\x1f\x8b", "gzip -dc"),
-    (b"\x28\xb5\x2f\xfd", "zstd -dc"),
-    (b"\xfd7zXZ", "xz -dc"),
-    (b"BZh91AY", "bzip2 -dc"),
-];
 
 /// Checks a lock history that was recorded elsewhere.
 #[derive(Args, Debug)]
@@ -131,7 +118,11 @@ enum DateOrderArg {
 
 impl Judge {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
-        let history = self.read()?;
+        #[cfg(unix)]
+        if let Some(cause) = worker::delegate() {
+            return Err(self.lack_of_memory(cause));
+        }
+        let history = file::read(&self.file, &self.options())?;
         let page = self.html.as_deref().map(Output::at).transpose()?;
         let prefix = self.prefix.as_deref().map(Output::at).transpose()?;
         let steps = Budget::default().steps.saturating_mul(self.budget);
@@ -182,8 +173,16 @@ impl Judge {
         })
     }
 
-    fn reads_stdin(&self) -> bool {
-        self.file.as_os_str() == "-"
+    fn lack_of_memory(&self, cause: &str) -> CliError {
+        let outputs = match self.html.is_some() || self.prefix.is_some() {
+            true => "omit `--html` and `--prefix`, ",
+            false => "",
+        };
+        CliError::File(format!(
+            "the check of {} {cause}\n  help: {outputs}allow more memory, or split the file by lock \
+             and judge each part",
+            file::name(&self.file)
+        ))
     }
 
     fn options(&self) -> ReadOptions {
@@ -217,53 +216,6 @@ impl Judge {
         }
     }
 
-    fn read(&self) -> Result<RecordedHistory, CliError> {
-        let bytes = match self.reads_stdin() {
-            true => read_stdin()?,
-            false => read_file(&self.file, MAX_HISTORY_BYTES)?,
-        };
-        let options = self.options();
-        let invalid = |why: &str| {
-            let name = match self.reads_stdin() {
-                true => "standard input".to_owned(),
-                false => format!("`{}`", visible_path(&self.file)),
-            };
-            let help = format!("`{} judge --help` shows the formats", program::name());
-            CliError::File(format!("{name} is not a history: {why}\n  help: {help}"))
-        };
-        if let Some((_, program)) = COMPRESSED.iter().find(|(start, _)| bytes.starts_with(start)) {
-            return Err(invalid(&format!("it is compressed; pipe it through `{program}`")));
-        }
-        // The line of an error counts too, because a malformed byte may be its cause.
-        let content = |text: &str| match RecordedHistory::read(text, &options) {
-            Ok(history) => history.fingerprint(),
-            Err(error) => format!("{error} {:?}", text.lines().nth(error.line.saturating_sub(1))),
-        };
-        // A line with a malformed byte could be an event whose pattern has that character.
-        let text = match self.events.iter().all(EventPattern::is_ascii) {
-            true => decode(&bytes, content),
-            false => decode(&bytes, str::to_owned),
-        };
-        let text = text.map_err(|why| invalid(&why.to_string()))?;
-        drop(bytes);
-        if text.trim().is_empty() {
-            return Err(invalid("it is empty"));
-        }
-        match RecordedHistory::read(&text, &options) {
-            Err(error) => Err(invalid(&with_line(&error, &text))),
-            Ok(history) if history.counts().0 == 0 => {
-                let hint = match history.format() {
-                    Format::Edn | Format::Porcupine => "",
-                    _ => "; describe a log's messages with `--event 'acquired=took {lock}'`",
-                };
-                Err(invalid(&format!(
-                    "it contains no operation that could have taken effect{hint}"
-                )))
-            }
-            Ok(history) => Ok(history),
-        }
-    }
-
     /// Builds the story and the diagram, with the history's own names.
     fn timeline(&self, history: &RecordedHistory, report: &HistoryReport) -> ReportFailure {
         let mut outcome = judged(&history.timeline(), report.model.semantics, Verdict::Held);
@@ -274,7 +226,7 @@ impl Judge {
             }
         }
         let stem = self.file.file_stem().unwrap_or_default().to_string_lossy();
-        let name = if self.reads_stdin() { "standard input" } else { &stem };
+        let name = if file::is_stdin(&self.file) { "standard input" } else { &stem };
         let command = format!("{} judge {}", program::call(), self.file.display());
         let story = story::excerpt(&outcome, ALL_TIME);
         let mut failure = ReportFailure::of(&outcome, &story, "a history", name, command);
@@ -300,24 +252,6 @@ impl Judge {
 fn lease(text: &str) -> Result<Duration, String> {
     let lease = Some(parse_duration(text)?).filter(|lease| !lease.is_zero());
     lease.ok_or_else(|| "a lease must be longer than zero; omit it if the lock has none".to_owned())
-}
-
-fn read_stdin() -> Result<Vec<u8>, CliError> {
-    if io::stdin().is_terminal() {
-        output::tell("reading the history from standard input; end it with Ctrl-D");
-    }
-    read_stream(io::stdin(), MAX_HISTORY_BYTES)
-        .map_err(|error| CliError::File(format!("cannot read standard input: {error}")))
-}
-
-/// Quotes the line of an error below its message.
-fn with_line(error: &SourceError, text: &str) -> String {
-    let message = visible(&error.to_string()).into_owned();
-    let line = text.lines().nth(error.line.saturating_sub(1)).map(str::trim);
-    match line.filter(|line| (1..=MAX_QUOTED_LINE).contains(&line.len())) {
-        Some(line) => format!("{message}\n  {} | {}", error.line, visible(line)),
-        None => message,
-    }
 }
 
 /// States how the file was read and which model was applied.

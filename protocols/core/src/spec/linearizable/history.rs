@@ -1,6 +1,7 @@
 //! Histories of a lock: operations with their calls, returns and outcomes.
 
 use super::mutex::MutexSemantics;
+use super::semantics::LockSemantics;
 use locklab_contract::contract::Mode;
 use locklab_contract::id::{LockId, Owner, Token};
 use locklab_contract::time::Time;
@@ -133,7 +134,16 @@ pub(super) enum MalformedHistory {
         "{name} was called at {called}, before the operation called at {earlier} had returned; a \
          process can have only one open operation per lock"
     )]
-    Overlap { name: String, called: Time, earlier: Time },
+    Overlap { index: usize, name: String, called: Time, earlier: Time },
+}
+
+/// An operation that keeps a history from being checked, by its index.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Malformed {
+    /// The first operation that is invalid by itself.
+    Operation(usize),
+    /// Without such an operation: the earliest call by a process that has an open one on that lock.
+    Overlap(usize),
 }
 
 impl History {
@@ -164,6 +174,15 @@ impl History {
             }
         });
         Self { operations: operations.collect(), semaphore: self.semaphore }
+    }
+
+    /// Returns the operation because of which [`check`](super::check) rejects the history, if any.
+    pub fn malformed(&self, semantics: LockSemantics) -> Option<Malformed> {
+        Some(match self.layout(semantics.mutex()).err()? {
+            MalformedHistory::TooLong => Malformed::Operation(self.operations.len() - 1),
+            MalformedHistory::Operation { number, .. } => Malformed::Operation(number - 1),
+            MalformedHistory::Overlap { index, .. } => Malformed::Overlap(index),
+        })
     }
 
     /// Lays the history out, if it satisfies the assumptions of the checker.
@@ -232,6 +251,7 @@ impl History {
             }
             if *slot != NONE && self.operations[*slot as usize].returned != Some(event.at) {
                 return Err(MalformedHistory::Overlap {
+                    index: event.operation as usize,
                     name: name(operation),
                     called: Time(event.at),
                     earlier: Time(self.operations[*slot as usize].called),

@@ -5,10 +5,11 @@ use super::semantics::LockSemantics;
 use locklab_contract::contract::{
     Completion, Event, HostEvent, LockEvent, Observation, Semantics, Sharing, WorkEvent,
 };
-use locklab_contract::id::{NodeId, Owner, Token};
+use locklab_contract::id::{ClientId, Incarnation, NodeId, Owner, Token};
 use locklab_contract::time::Time;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
+use std::ops::RangeBounds;
 
 impl LockSemantics {
     /// Returns the semantics with which monitors watch a history of this kind of lock.
@@ -41,6 +42,47 @@ enum Turn {
     Grant,
 }
 
+/// Replays a history one period at a time, so that only the operations of that period are needed.
+#[derive(Debug)]
+pub struct Replay {
+    sharing: Sharing,
+    incarnations: BTreeMap<ClientId, Incarnation>,
+}
+
+impl Replay {
+    /// Starts before the first period.
+    pub fn new(sharing: Sharing) -> Self {
+        Self { sharing, incarnations: BTreeMap::new() }
+    }
+
+    /// Like [`History::replay`], for the calls and returns in the next period. `history` needs every
+    /// operation that has one of them.
+    pub fn advance(
+        &mut self,
+        history: &History,
+        period: impl RangeBounds<u64>,
+        observe: &mut dyn FnMut(Time, Observation),
+    ) {
+        for step in history.steps_in_order().into_iter().filter(|it| period.contains(&it.at)) {
+            let operation = &history.operations[step.operation];
+            let LockOperation { process: Owner { client, incarnation }, lock, action, .. } =
+                *operation;
+            let mut emit = |event| {
+                observe(Time(step.at), Observation { node: NodeId::Client(client), event });
+            };
+            if self.incarnations.insert(client, incarnation) != Some(incarnation) {
+                emit(HostEvent::Started(incarnation).into());
+            }
+            if self.sharing == Sharing::Modes && !step.returns && action.acquires() {
+                emit(WorkEvent::Chooses { lock, mode: action.mode() }.into());
+            }
+            if let Some(event) = event(operation, step.returns) {
+                emit(event);
+            }
+        }
+    }
+}
+
 impl History {
     /// Returns true if monitors can check mutual exclusion in this history. They follow owners,
     /// and a semaphore or a mutex that any client may release has no single owner.
@@ -53,24 +95,7 @@ impl History {
     ///
     /// Monitors index tables by client and lock, so both should be numbered densely from 1.
     pub fn replay(&self, sharing: Sharing, observe: &mut dyn FnMut(Time, Observation)) {
-        let mut incarnations = BTreeMap::new();
-        for step in self.steps_in_order() {
-            let operation = &self.operations[step.operation];
-            let LockOperation { process: Owner { client, incarnation }, lock, action, .. } =
-                *operation;
-            let mut emit = |event| {
-                observe(Time(step.at), Observation { node: NodeId::Client(client), event });
-            };
-            if incarnations.insert(client, incarnation) != Some(incarnation) {
-                emit(HostEvent::Started(incarnation).into());
-            }
-            if sharing == Sharing::Modes && !step.returns && action.acquires() {
-                emit(WorkEvent::Chooses { lock, mode: action.mode() }.into());
-            }
-            if let Some(event) = event(operation, step.returns) {
-                emit(event);
-            }
-        }
+        Replay::new(sharing).advance(self, .., observe);
     }
 
     /// Merges the steps of all processes, each of which keeps its own order.

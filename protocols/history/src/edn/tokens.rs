@@ -4,18 +4,18 @@ use std::ops::Range;
 
 /// A bracket, a string or a word.
 #[derive(Clone, Copy)]
-pub(super) struct Token<'a> {
-    pub(super) text: &'a str,
-    pub(super) offset: usize,
+pub(crate) struct Token<'a> {
+    pub(crate) text: &'a str,
+    pub(crate) offset: usize,
 }
 
 impl Token<'_> {
-    pub(super) fn range(self) -> Range<usize> {
+    pub(crate) fn range(self) -> Range<usize> {
         self.offset..self.offset + self.text.len()
     }
 
     /// The change in the depth of nesting.
-    pub(super) fn nesting(self) -> isize {
+    pub(crate) fn nesting(self) -> isize {
         match self.text {
             "{" | "[" | "(" => 1,
             "}" | "]" | ")" => -1,
@@ -24,7 +24,7 @@ impl Token<'_> {
     }
 }
 
-pub(super) fn tokens(text: &str) -> impl Iterator<Item = Token<'_>> {
+pub(crate) fn tokens(text: &str) -> impl Iterator<Item = Token<'_>> {
     let is_blank = |sign: char| sign.is_whitespace() || sign == ',';
     let mut rest = text;
     std::iter::from_fn(move || {
@@ -46,7 +46,10 @@ pub(super) fn tokens(text: &str) -> impl Iterator<Item = Token<'_>> {
             }
             first => {
                 let mut signs = signs.skip(usize::from(first == '\\'));
-                signs.find(|(_, it)| is_blank(*it) || "()[]{}\";".contains(*it)).map(|it| it.0)
+                let is_bracket = |it| matches!(it, '(' | ')' | '[' | ']' | '{' | '}');
+                signs
+                    .find(|(_, it)| is_blank(*it) || is_bracket(*it) || matches!(it, '"' | ';'))
+                    .map(|it| it.0)
             }
         };
         let offset = text.len() - rest.len();
@@ -57,7 +60,7 @@ pub(super) fn tokens(text: &str) -> impl Iterator<Item = Token<'_>> {
 }
 
 /// Splits the first form, with its tag, off some tokens.
-pub(super) fn first_form<'a, 't>(tokens: &'a [Token<'t>]) -> (&'a [Token<'t>], &'a [Token<'t>]) {
+pub(crate) fn first_form<'a, 't>(tokens: &'a [Token<'t>]) -> (&'a [Token<'t>], &'a [Token<'t>]) {
     let mut depth = 0;
     let last = tokens.iter().position(|token| {
         depth += token.nesting();
