@@ -13,6 +13,11 @@ use std::sync::Arc;
 /// The variable that only the child has.
 const IS_CHILD: &str = "LOCKLAB_JUDGE_WORKER";
 
+/// By default, glibc returns the buffers of each lock to the kernel, and faults them in again for the
+/// next one. That takes a tenth of the time.
+const ALLOCATOR_SETTINGS: [(&str, &str); 2] =
+    [("MALLOC_TRIM_THRESHOLD_", "8388608"), ("MALLOC_MMAP_THRESHOLD_", "2097152")];
+
 /// Returns `None` in the process that is to do the work: the child, or this one if no child can be
 /// started. The parent exits as the child does, unless that lacked memory; then it returns the cause.
 pub(super) fn delegate() -> Option<&'static str> {
@@ -23,7 +28,7 @@ pub(super) fn delegate() -> Option<&'static str> {
         return None;
     }
     let (mut child, mut arguments) = (Command::new(env::current_exe().ok()?), env::args_os());
-    child.arg0(arguments.next()?).args(arguments).env(IS_CHILD, "1");
+    child.arg0(arguments.next()?).args(arguments).env(IS_CHILD, "1").envs(ALLOCATOR_SETTINGS);
     // With an ignored SIGCHLD, which is inherited, the child's status would be lost.
     signal_hook::flag::register(Signal::SIGCHLD as i32, Arc::default()).ok()?;
     let status = child.spawn().ok()?.wait();
