@@ -48,8 +48,8 @@ pub(crate) struct Compare {
     /// `lease=5s,10s,30s`
     #[arg(long, value_name = "KEY=VALUES")]
     vary: Option<Vary>,
-    /// Number of seeds per lock and scenario [default: 3; 1 if only the table of built-in locks is
-    /// printed; 20 with --scenario or --shard; 5 for --adapter]. By default, scenarios with unexpected or inconclusive results get 20
+    /// Number of seeds per lock and scenario [default: 3; 20 with --scenario or --shard; 5 for
+    /// --adapter]. With the default of 3, scenarios with unexpected or inconclusive results get 20
     /// seeds. The searches behind the table grow in proportion to N; their default equals 20
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000_000))]
     seeds: Option<u64>,

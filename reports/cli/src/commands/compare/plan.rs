@@ -69,7 +69,7 @@ impl Compare {
             Some(vary) => vary.columns(&registry, scope)?,
             None => registry,
         };
-        let whole = self.whole(&registry, scope);
+        let whole = self.whole(&registry);
         let mut plan = Plan {
             scope,
             registry: registry.with_budget(self.budget),
@@ -135,7 +135,7 @@ impl Compare {
     }
 
     /// Returns the seeds of all shards together.
-    fn whole(&self, registry: &Registry, scope: Scope) -> Seeds {
+    fn whole(&self, registry: &Registry) -> Seeds {
         // Beside a library, a simulated lock still needs its own seeds for its column of the table.
         let is_slow = match self.scenarios.is_empty() {
             true => library::only_in(registry),
@@ -144,23 +144,12 @@ impl Compare {
         match self.seeds {
             Some(count) => Seeds::all(self.first_seed, count),
             None if is_slow => Seeds::all(self.first_seed, library::DEFAULT_SEEDS),
-            None if scope == Scope::Table && self.wants_only_the_table(registry) => {
-                Seeds { at_least: Some(1), ..Seeds::while_in_doubt(self.first_seed) }
-            }
             // A shard cannot know which verdicts are uncertain in the others.
             None if self.scenarios.is_empty() && self.shard.is_none() => {
                 Seeds::while_in_doubt(self.first_seed)
             }
             None => Seeds::all(self.first_seed, Seeds::USUAL),
         }
-    }
-
-    /// Returns true if no output shows the scenarios' metrics, and no lock is the user's own.
-    fn wants_only_the_table(&self, registry: &Registry) -> bool {
-        self.format == Format::Table
-            && self.json.is_none()
-            && self.outputs.is_empty()
-            && registry.entries().iter().all(|lock| !lock.is_own() && !lock.is_real_library())
     }
 
     /// Returns the seeds of this shard.
