@@ -21,7 +21,7 @@ python3 -m venv "$scratch/tools"
 check_gofmt "$kits/tests"
 
 mvn --batch-mode --quiet --file "$kits/java/pom.xml" -DincludeScope=runtime -DoutputDirectory="$scratch/jars" \
-    org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
+    org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies
 javac -cp "$scratch/jars/*" -sourcepath "$kits/java/src/main/java" -d "$scratch/java" "$kits"/tests/*/*.java
 converse() { timeout 60 python3 "$kits/tests/converse.py" "$@"; }
 

@@ -8,7 +8,7 @@ workflow:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event" || $CI_PIPELINE_SOURCE == "schedule"
 
 default:
-  image: rust:1.95
+  image: rust:1.100
   before_script:
     - export PATH="$CI_PROJECT_DIR/.locklab/bin:$PATH"
   retry: { max: 2, when: runner_system_failure }

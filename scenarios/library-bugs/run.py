@@ -4,7 +4,7 @@
 Outside the blind group, a case ends once its known bug is found.
 A case that already has a result for the same limits is skipped, so an interrupted campaign resumes.
 The CPU time of a case excludes its installation, and is meaningful on a shared machine too.
-Exits with 3 if a result differs from the expected one. Needs Python 3.11.
+Exits with 3 if a result differs from the expected one. Needs Python 3.15.
 """
 
 import argparse
@@ -125,7 +125,7 @@ def has_saved(findings: Path, guarantees: list[str]) -> bool:
     """Whether a finding in this directory, or a variant of one, violates one of the guarantees."""
     try:
         saved = [json.loads(file.read_text()) for file in findings.glob("[!.]*/case.json")]
-    except (OSError, ValueError):  # A finding is being replaced.
+    except OSError, ValueError:  # A finding is being replaced.
         return False
     cases = [case for finding in saved for case in [finding, *finding.get("variants", [])]]
     return any(case["guarantee"] in guarantees for case in cases)

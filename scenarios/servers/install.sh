@@ -20,7 +20,7 @@ from_go() {
 
 # from_maven GROUP ARTIFACT. The program ARTIFACT-classpath prints the path of the jar.
 from_maven() {
-    mvn --batch-mode --quiet org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy \
+    mvn --batch-mode --quiet org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy \
         "-Dartifact=$1:$2:$version" -DoutputDirectory="$PWD"
     mkdir bin
     printf '#!/bin/sh\necho "%s"\n' "$PWD/$2-$version.jar" > "bin/$2-classpath"

@@ -13,7 +13,7 @@ mod abi {
 const SOURCES: [&str; 8] =
     ["gate", "channel", "native", "shortcut", "clock", "threads", "trap", "loader"];
 
-const FLAGS: &str = "-std=gnu11 -O2 -Wall -Wextra -Werror -static-pie -fPIE -nostdlib \
+const FLAGS: &str = "-std=gnu23 -O2 -Wall -Wextra -Werror -static-pie -fPIE -nostdlib \
     -ffreestanding -fno-stack-protector -fcf-protection=none -fno-strict-aliasing \
     -fno-asynchronous-unwind-tables -U_FORTIFY_SOURCE -Wl,-z,noexecstack -Wl,--build-id=none";
 

@@ -51,7 +51,9 @@ pub use connection::{Disconnect, DisconnectReason, KeepAlive};
 pub use default_promises::Promises;
 pub use effects::{Effect, EffectList, Effects, Span, TimerExpiry};
 pub(crate) use erased::TypedServers;
-pub use erased::{EncodedValue, Erased, ErasedChange, ErasedDisk, ErasedNode, Side, Value};
+pub use erased::{
+    DecodeError, EncodedValue, Erased, ErasedChange, ErasedDisk, ErasedNode, Side, Value,
+};
 pub use event::{
     Completion, Doubt, Event, HostEvent, LeaseEvent, LockAttempt, LockEvent, Milestone,
     Observation, QueueEntry, SlotEvent, StorageEvent, Trigger, WorkEvent,

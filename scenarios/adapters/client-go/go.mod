@@ -1,6 +1,6 @@
 module client-go-adapter
 
-go 1.26
+go 1.27.0
 
 require (
 	k8s.io/apimachinery v0.34.3

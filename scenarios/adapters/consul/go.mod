@@ -1,6 +1,6 @@
 module consul-adapter
 
-go 1.26
+go 1.27.0
 
 require (
 	github.com/hashicorp/consul/api v1.32.1

@@ -22,7 +22,7 @@ resolved=$cache/resolved-$({ java -fullversion 2>&1; cat pom.xml; } | checksum)
 if [ -n "${LOCKLAB_SHIPPED:-}" ] && [ -d "$resolved" ]; then
     libraries=$(readlink "$resolved")
 else
-    maven org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
+    maven org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies \
         -DincludeScope=runtime -DoutputDirectory="$work/libraries/lib"
     libraries=$cache/$({ java -fullversion 2>&1; cat "$work"/libraries/lib/*; } | checksum)
     [ -d "$libraries" ] || mv "$work/libraries" "$libraries"

@@ -2,7 +2,7 @@
 """Scores `locklab test` on the mistakes and the valid designs of variants.toml.
 
 A variant that has a result for the same program, source and number of runs is skipped, so an
-interrupted campaign resumes. Exits with 3 after a miss or a false alarm. Needs Python 3.11 and Redis.
+interrupted campaign resumes. Exits with 3 after a miss or a false alarm. Needs Python 3.15 and Redis.
 """
 
 import argparse

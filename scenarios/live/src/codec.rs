@@ -2,28 +2,20 @@
 //!
 //! The live host uses type-erased protocols ([`Erased`]), so the protocol itself decodes the bytes.
 
-use locklab_contract::contract::{Disk, EncodedValue, Erased, ErasedDisk, Input, Side};
+use locklab_contract::contract::{
+    DecodeError, Disk, EncodedValue, Erased, ErasedDisk, Input, Side,
+};
 use locklab_contract::id::NodeId;
 use locklab_contract::storage::StorageDisk;
 use locklab_contract::system::{
     ChangeOf, DiskOf, Packet, PacketOf, SystemChange, SystemDisk, SystemInput, SystemTimer, TimerOf,
 };
-use serde::Serialize;
 
 /// An input of a node, encoded.
 pub type EncodedInput = Input<Packet<EncodedValue>, SystemTimer<EncodedValue, EncodedValue>>;
 
 /// The content of the disk of a node, encoded.
 pub type EncodedDisk = SystemDisk<EncodedValue, EncodedValue>;
-
-/// A value in postcard's encoding.
-///
-/// # Errors
-///
-/// If it cannot be written down, as a sequence of unknown length.
-pub fn written<T: Serialize + ?Sized>(what: &T) -> postcard::Result<Vec<u8>> {
-    postcard::to_extend(what, Vec::new())
-}
 
 /// Encodes an input.
 pub(crate) fn encode_input(input: &SystemInput<Erased>) -> EncodedInput {
@@ -45,7 +37,7 @@ pub(crate) fn encode_input(input: &SystemInput<Erased>) -> EncodedInput {
 pub(crate) fn decode_input(
     protocol: &Erased,
     input: EncodedInput,
-) -> postcard::Result<SystemInput<Erased>> {
+) -> Result<SystemInput<Erased>, DecodeError> {
     Ok(match input {
         Input::Started(incarnation) => Input::Started(incarnation),
         Input::Message { from, body } => {
@@ -75,7 +67,7 @@ pub fn encode_packet(packet: &PacketOf<Erased>) -> Packet<EncodedValue> {
 pub(crate) fn decode_packet(
     protocol: &Erased,
     packet: Packet<EncodedValue>,
-) -> postcard::Result<PacketOf<Erased>> {
+) -> Result<PacketOf<Erased>, DecodeError> {
     Ok(match packet {
         Packet::Lock(body) => Packet::Lock(protocol.message(&body)?),
         Packet::Storage(body) => Packet::Storage(body),
@@ -94,7 +86,7 @@ fn encode_timer(timer: &TimerOf<Erased>) -> SystemTimer<EncodedValue, EncodedVal
 fn decode_timer(
     protocol: &Erased,
     timer: SystemTimer<EncodedValue, EncodedValue>,
-) -> postcard::Result<TimerOf<Erased>> {
+) -> Result<TimerOf<Erased>, DecodeError> {
     Ok(match timer {
         SystemTimer::Server(timer) => SystemTimer::Server(protocol.timer(Side::Server, &timer)?),
         SystemTimer::Client(timer) => SystemTimer::Client(protocol.timer(Side::Client, &timer)?),
@@ -119,7 +111,7 @@ pub(crate) fn encode_disk(disk: &DiskOf<Erased>) -> EncodedDisk {
 pub(crate) fn decode_disk(
     protocol: &Erased,
     disk: EncodedDisk,
-) -> postcard::Result<DiskOf<Erased>> {
+) -> Result<DiskOf<Erased>, DecodeError> {
     let of = |side, bytes: &EncodedValue| protocol.disk(side, bytes);
     Ok(match disk {
         SystemDisk::Server(bytes) => SystemDisk::Server(of(Side::Server, &bytes)?),
@@ -155,10 +147,10 @@ pub fn disk_of_records(
     node: NodeId,
     everything: Option<Vec<u8>>,
     changes: Vec<Vec<u8>>,
-) -> postcard::Result<DiskOf<Erased>> {
+) -> Result<DiskOf<Erased>, DecodeError> {
     let everything = EncodedValue(everything.unwrap_or_default());
     let changes = changes.into_iter().map(EncodedValue);
-    let lock_node = |side| -> postcard::Result<ErasedDisk> {
+    let lock_node = |side| -> Result<ErasedDisk, DecodeError> {
         let disk = protocol.disk(side, &everything)?;
         changes.clone().try_fold(disk, |disk, change| protocol.changed(side, disk, &change))
     };

@@ -14,8 +14,8 @@
 //! invalid frame produces a [`FrameError`] and closes the connection without stopping the node.
 //! Memory is not allocated in advance for the declared length.
 
-use super::codec::{decode_packet, written};
-use locklab_contract::contract::{EncodedValue, Erased, Value};
+use super::codec::decode_packet;
+use locklab_contract::contract::{DecodeError, EncodedValue, Erased, Value};
 use locklab_contract::id::NodeId;
 use locklab_contract::system::Packet;
 use locklab_contract::time::Time;
@@ -123,7 +123,7 @@ pub fn frame(run: u64, payload: &[u8]) -> Vec<u8> {
 ///
 /// As [`frame`].
 pub fn enclose<M: Serialize>(run: u64, envelope: &Envelope<M>) -> Vec<u8> {
-    frame(run, &written(envelope).expect("a message can be written down"))
+    frame(run, &postcard::to_vec(envelope).expect("a message can be written down"))
 }
 
 /// A header that has been read.
@@ -228,7 +228,7 @@ pub fn open<M: DeserializeOwned>(payload: &[u8]) -> Result<Envelope<M>, FrameErr
     if has_countless(payload) {
         return Err(FrameError::Unreadable("a number is out of range".to_owned()));
     }
-    let unreadable = |error: postcard::Error| FrameError::Unreadable(error.to_string());
+    let unreadable = |error: DecodeError| FrameError::Unreadable(error.to_string());
     let (envelope, rest) = postcard::take_from_bytes(payload).map_err(unreadable)?;
     if rest.is_empty() {
         Ok(envelope)
@@ -256,7 +256,7 @@ fn has_countless(payload: &[u8]) -> bool {
 /// If there are none.
 pub(crate) fn addresses(payload: &[u8]) -> Result<(NodeId, NodeId), FrameError> {
     let read = postcard::take_from_bytes(payload);
-    let unreadable = |error: postcard::Error| FrameError::Unreadable(error.to_string());
+    let unreadable = |error: DecodeError| FrameError::Unreadable(error.to_string());
     read.map(|(addresses, _)| addresses).map_err(unreadable)
 }
 
@@ -325,7 +325,7 @@ mod tests {
     fn a_number_that_cannot_be_counted_on_from_is_refused() {
         let opened = |number: u64| {
             let message = Envelope { body: Packet::Lock(number), ..message() };
-            open::<u64>(&written(&message).expect("it can be written"))
+            open::<u64>(&postcard::to_vec(&message).expect("it can be written"))
         };
         assert!(opened((1 << 63) - 1).is_ok());
         assert!(matches!(opened(1 << 63), Err(FrameError::Unreadable(_))));

@@ -10,7 +10,7 @@
 //!
 //! [`System`]: locklab_contract::system::System
 
-use super::codec::{EncodedDisk, EncodedInput, written};
+use super::codec::{EncodedDisk, EncodedInput};
 use super::mailbox::Transport;
 use locklab_contract::contract::{Effect, Erased, Event, Trigger};
 use locklab_contract::id::{Incarnation, NodeId};
@@ -195,7 +195,7 @@ pub(crate) fn is_halt(event: &Event, halts: &BTreeSet<Trigger>) -> bool {
 ///
 /// Those of the writer.
 pub fn say(to: &mut impl Write, what: &impl Serialize) -> io::Result<()> {
-    let payload = written(what).map_err(io::Error::other)?;
+    let payload = postcard::to_vec(what).map_err(io::Error::other)?;
     let length = u32::try_from(payload.len()).map_err(io::Error::other)?;
     let mut bytes = Vec::with_capacity(4 + payload.len());
     bytes.extend(length.to_le_bytes());

@@ -19,7 +19,9 @@ use super::journal::{
     ControlMessage, DiskState, EffectStalls, JournalEntry, NodeConfig, hear, say,
 };
 use super::mailbox::{Inbox, Outgoing, Port};
-use locklab_contract::contract::{Clock, Erased, Event, Input, Reading, Trigger, Value};
+use locklab_contract::contract::{
+    Clock, DecodeError, Erased, Event, Input, Reading, Trigger, Value,
+};
 use locklab_contract::id::{Incarnation, NodeId};
 use locklab_contract::system::{Buffers, System, SystemConfig, SystemEffect, SystemInput, TimerOf};
 use locklab_contract::time::Time;
@@ -48,7 +50,7 @@ pub enum NodeError {
     Io(&'static str, io::Error),
     /// The content of its disk was written by something else.
     #[error("cannot decode the data file of {0}: {1}")]
-    Unreadable(NodeId, postcard::Error),
+    Unreadable(NodeId, DecodeError),
 }
 
 /// The number of messages that wait for the node, at most.

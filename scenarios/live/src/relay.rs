@@ -3,7 +3,7 @@
 //! Nodes know only the relay's ports, one for each receiver. The relay uses the simulator's
 //! [`Links`] to drop, duplicate or delay each message. A cut also drops the messages in flight.
 
-use super::codec::{encode_packet, written};
+use super::codec::encode_packet;
 use super::frame::{self, Envelope, FrameError};
 use super::mailbox::{
     ConnectionLimiter, Deliver, Outgoing, Port, Refuse, Transport, receive_frames,
@@ -212,7 +212,7 @@ impl Relay {
     fn enveloped(&self, from: NodeId, to: NodeId, body: &PacketOf<Erased>) -> (Time, Vec<u8>) {
         let sent = self.epoch.get().time();
         let envelope = Envelope { from, to, sent, body: encode_packet(body) };
-        (sent, written(&envelope).expect("a message can be written down"))
+        (sent, postcard::to_vec(&envelope).expect("a message can be written down"))
     }
 
     async fn send_on(self) {

@@ -7,8 +7,8 @@
 use super::codec::{decode_disk, decode_input};
 use super::journal::{Barrier, EffectStalls, JournalEntry, is_halt};
 use locklab_contract::contract::{
-    Clock, Effect, Erased, Event, HostEvent, Input, OperatorAct, Protocol, ServerView, Servers,
-    StorageEvent, TimerExpiry, Trigger,
+    Clock, DecodeError, Effect, Erased, Event, HostEvent, Input, OperatorAct, Protocol, ServerView,
+    Servers, StorageEvent, TimerExpiry, Trigger,
 };
 use locklab_contract::id::{NodeId, ServerId};
 use locklab_contract::system::{
@@ -147,7 +147,7 @@ impl Replay {
         slot: usize,
         entry: JournalEntry,
         sink: &mut impl Sink,
-    ) -> postcard::Result<Option<Trigger>> {
+    ) -> Result<Option<Trigger>, DecodeError> {
         let id = self.nodes[slot].id;
         Ok(match entry {
             JournalEntry::Listening(_)

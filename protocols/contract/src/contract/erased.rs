@@ -12,7 +12,7 @@ mod value;
 
 pub use disk::{ErasedChange, ErasedDisk};
 pub use node::ErasedNode;
-pub use value::{EncodedValue, Value};
+pub use value::{DecodeError, EncodedValue, Value};
 
 use super::facts::Facts;
 use super::fencing::Fencing;
@@ -92,10 +92,10 @@ trait AnyProtocol: Any + Debug + Send + Sync {
     fn refusal(&self, request: &Value) -> Option<Value>;
     fn configured_lease(&self) -> Option<Duration>;
     fn storage_fencing(&self, requested: Fencing) -> Fencing;
-    fn message(&self, bytes: &EncodedValue) -> Result<Value, postcard::Error>;
-    fn timer(&self, side: Side, bytes: &EncodedValue) -> Result<Value, postcard::Error>;
-    fn change(&self, side: Side, bytes: &EncodedValue) -> Result<ErasedChange, postcard::Error>;
-    fn disk(&self, side: Side, bytes: &EncodedValue) -> Result<ErasedDisk, postcard::Error>;
+    fn message(&self, bytes: &EncodedValue) -> Result<Value, DecodeError>;
+    fn timer(&self, side: Side, bytes: &EncodedValue) -> Result<Value, DecodeError>;
+    fn change(&self, side: Side, bytes: &EncodedValue) -> Result<ErasedChange, DecodeError>;
+    fn disk(&self, side: Side, bytes: &EncodedValue) -> Result<ErasedDisk, DecodeError>;
 }
 
 /// The typed states of erased servers.
@@ -256,25 +256,25 @@ impl<P: Portable> AnyProtocol for P {
         Protocol::storage_fencing(self, requested)
     }
 
-    fn message(&self, bytes: &EncodedValue) -> Result<Value, postcard::Error> {
+    fn message(&self, bytes: &EncodedValue) -> Result<Value, DecodeError> {
         bytes.decode::<P::Message>().map(Value::new)
     }
 
-    fn timer(&self, side: Side, bytes: &EncodedValue) -> Result<Value, postcard::Error> {
+    fn timer(&self, side: Side, bytes: &EncodedValue) -> Result<Value, DecodeError> {
         match side {
             Side::Server => bytes.decode::<<P::Server as Node>::Timer>().map(Value::new),
             Side::Client => bytes.decode::<<P::Client as Node>::Timer>().map(Value::new),
         }
     }
 
-    fn change(&self, side: Side, bytes: &EncodedValue) -> Result<ErasedChange, postcard::Error> {
+    fn change(&self, side: Side, bytes: &EncodedValue) -> Result<ErasedChange, DecodeError> {
         match side {
             Side::Server => bytes.decode().map(ErasedChange::new::<<P::Server as Node>::Disk>),
             Side::Client => bytes.decode().map(ErasedChange::new::<<P::Client as Node>::Disk>),
         }
     }
 
-    fn disk(&self, side: Side, bytes: &EncodedValue) -> Result<ErasedDisk, postcard::Error> {
+    fn disk(&self, side: Side, bytes: &EncodedValue) -> Result<ErasedDisk, DecodeError> {
         match side {
             Side::Server => bytes.decode::<<P::Server as Node>::Disk>().map(ErasedDisk::new),
             Side::Client => bytes.decode::<<P::Client as Node>::Disk>().map(ErasedDisk::new),
@@ -349,7 +349,7 @@ impl Erased {
     /// # Errors
     ///
     /// If the bytes encode no message of this protocol.
-    pub fn message(&self, bytes: &EncodedValue) -> Result<Value, postcard::Error> {
+    pub fn message(&self, bytes: &EncodedValue) -> Result<Value, DecodeError> {
         self.usual.message(bytes)
     }
 
@@ -358,7 +358,7 @@ impl Erased {
     /// # Errors
     ///
     /// If the bytes encode no such timer.
-    pub fn timer(&self, side: Side, bytes: &EncodedValue) -> Result<Value, postcard::Error> {
+    pub fn timer(&self, side: Side, bytes: &EncodedValue) -> Result<Value, DecodeError> {
         self.usual.timer(side, bytes)
     }
 
@@ -367,7 +367,7 @@ impl Erased {
     /// # Errors
     ///
     /// If the bytes encode no such disk.
-    pub fn disk(&self, side: Side, bytes: &EncodedValue) -> Result<ErasedDisk, postcard::Error> {
+    pub fn disk(&self, side: Side, bytes: &EncodedValue) -> Result<ErasedDisk, DecodeError> {
         if bytes.0.is_empty() { Ok(ErasedDisk::default()) } else { self.usual.disk(side, bytes) }
     }
 
@@ -381,7 +381,7 @@ impl Erased {
         side: Side,
         mut disk: ErasedDisk,
         change: &EncodedValue,
-    ) -> Result<ErasedDisk, postcard::Error> {
+    ) -> Result<ErasedDisk, DecodeError> {
         disk.apply(self.usual.change(side, change)?);
         Ok(disk)
     }

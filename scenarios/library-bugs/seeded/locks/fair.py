@@ -59,7 +59,7 @@ class FairSemaphore(Semaphore):
                 if self.cancelled.wait(min(self.lease / 20, give_up - clock())):
                     raise Cancelled
             return self.grant(ticket, 0)
-        except (OSError, Cancelled):
+        except OSError, Cancelled:
             with contextlib.suppress(OSError):
                 self.send("free", ticket)
             raise

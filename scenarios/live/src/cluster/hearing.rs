@@ -3,6 +3,7 @@
 use super::{Cluster, ClusterEvent, Heard, PATIENCE};
 use crate::LiveError;
 use crate::journal::{ControlMessage, JournalEntry};
+use locklab_contract::contract::DecodeError;
 use locklab_sim::fault_engine;
 
 impl Cluster {
@@ -10,7 +11,7 @@ impl Cluster {
         postcard::from_bytes(said).map_err(|error| self.not_understood(slot, &error))
     }
 
-    fn not_understood(&self, slot: usize, error: &postcard::Error) -> LiveError {
+    fn not_understood(&self, slot: usize, error: &DecodeError) -> LiveError {
         let node = self.managed[slot].id;
         LiveError::Died { node, how: format!("it sent invalid output: {error}") }
     }

@@ -36,7 +36,7 @@ pub(crate) fn compile(name: &str, flags: &[&str]) -> PathBuf {
         std::fs::write(build.path().join("guest.h"), HEADER).unwrap();
         std::fs::write(build.path().join("guest.c"), source(name)).unwrap();
         let status = std::process::Command::new("cc")
-            .args(["-std=gnu2x", "-Wall", "-Wextra", "-Werror", "-pthread", "guest.c"])
+            .args(["-std=gnu23", "-Wall", "-Wextra", "-Werror", "-pthread", "guest.c"])
             .args(flags)
             .current_dir(&build)
             .status();

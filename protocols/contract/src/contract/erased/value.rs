@@ -3,9 +3,13 @@
 use crate::contract::portable::Serializable;
 use std::any::{Any, TypeId, type_name};
 use std::cmp::Ordering;
+use std::convert::Infallible;
 use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
+
+/// The reason why bytes encode no value of the expected type.
+pub type DecodeError = postcard::DeserializerError<postcard::UnexpectedEnd, Infallible>;
 
 /// A value in postcard's encoding, as it is sent and stored.
 #[derive(
@@ -30,7 +34,7 @@ impl EncodedValue {
     /// Panics if the type cannot be encoded, for example if it contains a sequence of unknown
     /// length.
     pub fn of<T: serde::Serialize>(value: &T) -> Self {
-        Self(postcard::to_extend(value, Vec::new()).expect("a value of a protocol can be encoded"))
+        Self(postcard::to_vec(value).expect("a value of a protocol can be encoded"))
     }
 
     /// Decodes a value that takes up all of the bytes.
@@ -38,11 +42,8 @@ impl EncodedValue {
     /// # Errors
     ///
     /// If the bytes encode no value of this type, or if some are left over.
-    pub fn decode<T: serde::de::DeserializeOwned>(&self) -> Result<T, postcard::Error> {
-        match postcard::take_from_bytes(&self.0)? {
-            (value, []) => Ok(value),
-            _ => Err(postcard::Error::SerdeDeCustom),
-        }
+    pub fn decode<T: serde::de::DeserializeOwned>(&self) -> Result<T, DecodeError> {
+        postcard::from_bytes_exact(&self.0)
     }
 }
 

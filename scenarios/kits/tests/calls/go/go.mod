@@ -1,6 +1,6 @@
 module program
 
-go 1.21
+go 1.27.0
 
 require locklab/adapter v0.0.0
 

@@ -11,7 +11,7 @@ import locklab.adapter.Grant;
 import locklab.adapter.Locklab;
 import locklab.adapter.Settings;
 import redis.clients.jedis.HostAndPort;
-import redis.clients.jedis.JedisPooled;
+import redis.clients.jedis.RedisClient;
 import redis.clients.jedis.params.SetParams;
 
 /** A small Redis lock: SET NX PX with a random value, and a release that compares the value. */
@@ -20,7 +20,7 @@ final class RedisLock implements Adapter {
       "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end";
 
   private final Map<String, String> values = new HashMap<>();
-  private JedisPooled redis;
+  private RedisClient redis;
   private SetParams ifFree;
 
   public static void main(String[] args) {
@@ -29,7 +29,7 @@ final class RedisLock implements Adapter {
 
   @Override
   public About init(Settings settings) {
-    redis = new JedisPooled(HostAndPort.from(settings.endpoints().get(0)));
+    redis = RedisClient.create(HostAndPort.from(settings.endpoints().get(0)));
     ifFree = SetParams.setParams().nx().px(settings.lease().toMillis());
     return About.of("java-example", "1", About.Feature.LEASES, About.Feature.CANCELS);
   }
