@@ -24,6 +24,11 @@ install_compose() {
         micromamba create --yes --quiet --prefix "$PWD/target/compose" --override-channels --channel conda-forge docker-compose=5.5.1; }
 }
 
+# dependencies_in DIRECTORY...: prints the flags with which rustc finds the crates of these builds, such as target/debug.
+dependencies_in() {
+    find "${@/%//build}" -mindepth 3 -maxdepth 3 -name out -printf '-Ldependency=%p\n'
+}
+
 # check_gofmt DIRECTORY...
 check_gofmt() {
     local changes

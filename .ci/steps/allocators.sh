@@ -13,7 +13,7 @@ trap 'rm -rf "$scratch"' EXIT
 cargo build --locked --profile "$profile" --message-format json-render-diagnostics > "$scratch/build.json"
 library=$(grep --only-matching '[^"]*/liblocklab\(-[0-9a-f]*\)\?\.rlib' "$scratch/build.json" | tail -n 1)
 build=$(dirname "$library")
-build=${build%/deps}
+build=${build%/build/*}
 
 # results COMMAND...: prints a trace and a report. Each run of the comparison starts a thread.
 results() {
@@ -51,10 +51,10 @@ linked() {
     local allocator built=$PWD/target/allocators
     need make make
     cargo build --locked --quiet --manifest-path reports/tests/allocators/Cargo.toml --target-dir "$built"
+    dependencies_in "$build" "$built/debug" > "$scratch/dependencies"
     for allocator in jemalloc mimalloc; do
         rustc --edition 2024 --cfg madsim --cfg "$allocator" -o "$scratch/$allocator" \
-            -L "dependency=$build/deps" --extern "locklab=$library" \
-            -L "dependency=$built/debug/deps" --extern "allocators=$built/debug/liballocators.rlib" \
+            "@$scratch/dependencies" --extern "locklab=$library" --extern "allocators=$built/debug/liballocators.rlib" \
             reports/tests/allocators/src/main.rs
     done
     # A report names its program in replay commands.

@@ -19,6 +19,8 @@ cargo clippy --locked --workspace --test '*' -- -D warnings
 CUSTOM_LIBFUZZER_PATH=/dev/null cargo check "${json[@]}" --manifest-path reports/fuzz/Cargo.toml --package libfuzzer-sys >> "$scratch/build.json"
 cargo check "${json[@]}" --manifest-path reports/examples/tokio/Cargo.toml -p postgres-lock -p rslock-using -p rslock > "$scratch/clients.json"
 
+dependencies_in target/debug > "$scratch/dependencies"
+
 # use_crates BUILD CRATE...: lets `lint` import these crates from the metadata of that build.
 externs=()
 use_crates() {
@@ -31,7 +33,7 @@ use_crates() {
 # lint DIRECTORY CRATE FILE...: lints a package's library, if it has one, and its programs.
 lint() (
     export CARGO_MANIFEST_DIR=$PWD/$1
-    clippy=(clippy-driver --edition 2024 --emit metadata --out-dir "$scratch" -D warnings -L dependency=target/debug/deps "${externs[@]}")
+    clippy=(clippy-driver --edition 2024 --emit metadata --out-dir "$scratch" -D warnings "@$scratch/dependencies" "${externs[@]}")
     if [ -f "$1/src/lib.rs" ]; then
         "${clippy[@]}" --crate-type lib --crate-name "$2" "$1/src/lib.rs"
         clippy+=(--extern "$2=$scratch/lib$2.rmeta")

@@ -36,10 +36,10 @@ examples() (
 
 # compile LIBRARY ARGUMENT...: builds a program with an unsafe lock against an existing build of Locklab.
 compile() {
-    local dependencies
-    dependencies=$(dirname "$1")
-    [ ! -d "$dependencies/deps" ] || dependencies=$dependencies/deps
-    rustc --edition 2024 -L "dependency=$dependencies" --extern "locklab=$1" --out-dir "$scratch" "${@:2}" \
+    local build
+    build=$(dirname "$1")
+    dependencies_in "${build%/build/*}" > "$scratch/dependencies"
+    rustc --edition 2024 "@$scratch/dependencies" --extern "locklab=$1" --out-dir "$scratch" "${@:2}" \
         reports/tests/async-program/careless.rs
 }
 

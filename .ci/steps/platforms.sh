@@ -34,8 +34,9 @@ check() {
 check_example() (
     library=$(grep --only-matching '[^"]*/liblocklab-[0-9a-f]*\.rmeta' "$scratch/check.json" | head --lines 1)
     export CARGO_MANIFEST_DIR=$PWD/reports/examples/row-lock
+    dependencies_in "${library%/build/*}" target/platforms/debug > "$scratch/dependencies"
     rustc=("target/rust-$1-$2/bin/rustc" --edition 2024 --target "$2" --emit metadata --out-dir "$scratch"
-        -L "$(dirname "$library")" -L dependency=target/platforms/debug/deps --extern "locklab=$library")
+        "@$scratch/dependencies" --extern "locklab=$library")
     "${rustc[@]}" --crate-type lib --crate-name row_lock "$CARGO_MANIFEST_DIR/src/lib.rs"
     for file in "$CARGO_MANIFEST_DIR"/{src/main,tests/*}.rs; do
         "${rustc[@]}" --test --crate-name program --extern "row_lock=$scratch/librow_lock.rmeta" "$file"

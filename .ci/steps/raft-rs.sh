@@ -17,7 +17,8 @@ trap 'rm -rf "$scratch"' EXIT
 json=(--message-format json-render-diagnostics)
 cargo build --locked --release "${json[@]}" > "$scratch/build.json"
 cargo build "${manifest[@]}" "${json[@]}" --package raft | grep '"opt_level":"2"\|libslog' >> "$scratch/build.json"
-flags=(--edition 2024 -L "dependency=$PWD/target/release/deps" -L "dependency=$PWD/target/raft-rs/debug/deps")
+dependencies_in "$PWD"/target/{release,raft-rs/debug} > "$scratch/dependencies"
+flags=(--edition 2024 "@$scratch/dependencies")
 for crate in locklab raft protobuf slog; do
     flags+=(--extern "$crate=$(grep --only-matching "[^\"]*/lib$crate\(-[0-9a-f]*\)\?\.rlib" "$scratch/build.json" | tail --lines 1)")
 done

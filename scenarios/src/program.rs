@@ -18,8 +18,7 @@ static ARGUMENTS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
 static NAME: LazyLock<String> = LazyLock::new(|| {
     let called = env::args().next().unwrap_or_default();
     let path = Path::new(&called);
-    // Test binaries are in `deps`, and users do not invoke them by name.
-    if folder(path) == "deps" { "locklab".to_owned() } else { stem(path) }
+    if is_test(path) { "locklab".to_owned() } else { stem(path) }
 });
 
 static CALL: LazyLock<String> = LazyLock::new(|| {
@@ -73,6 +72,11 @@ fn folder(path: &Path) -> &OsStr {
     path.parent().and_then(Path::file_name).unwrap_or_default()
 }
 
+/// Cargo runs tests from `build/PACKAGE/HASH/out`, and users do not invoke them by name.
+fn is_test(path: &Path) -> bool {
+    folder(path) == "out" && path.ancestors().nth(4).is_some_and(|path| path.ends_with("build"))
+}
+
 /// Returns the command for a program that was invoked as `called`. `package` is set if Cargo
 /// started it.
 fn called_by(called: &str, package: Option<&str>) -> String {
@@ -89,7 +93,7 @@ fn called_by(called: &str, package: Option<&str>) -> String {
     };
     match package {
         _ if folder == "examples" => format!("{run} --example {name} --"),
-        package if folder == "deps" || name == package => format!("{run} --"),
+        package if is_test(path) || name == package => format!("{run} --"),
         _ => format!("{run} --bin {name} --"),
     }
 }
@@ -115,7 +119,8 @@ mod tests {
         assert_eq!(by_cargo("target/release/mine"), "cargo run --release --");
         assert_eq!(by_cargo("target/release/lab"), "cargo run --release --bin lab --");
         assert_eq!(by_cargo("target/debug/examples/lab"), "cargo run --example lab --");
-        assert_eq!(by_cargo("target/debug/deps/all-0123"), "cargo run --");
+        assert_eq!(by_cargo("target/debug/build/mine/0123/out/all-0123"), "cargo run --");
+        assert_eq!(by_cargo("out/lab"), "cargo run --release --bin lab --");
         let own = called_by("target/debug/locklab", Some("locklab"));
         assert_eq!(own, "cargo run --release --");
     }

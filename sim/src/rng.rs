@@ -23,9 +23,9 @@ impl SimRng {
     pub fn new(seed: u64, source: &impl Hash) -> Self {
         let mut mixed = StableHasher::hash_of(&(seed, source));
         let mut key = [0; 32];
-        for word in key.chunks_exact_mut(8) {
+        for word in key.as_chunks_mut().0 {
             mixed = StableHasher::hash_of(&mixed);
-            word.copy_from_slice(&mixed.to_le_bytes());
+            *word = mixed.to_le_bytes();
         }
         Self(Xoshiro256PlusPlus::from_seed(key))
     }

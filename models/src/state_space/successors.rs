@@ -290,8 +290,8 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
             return None;
         }
         let mut next = *state;
-        for slot in 0..self.nodes().len() {
-            next.nodes[slot] = readiness(slot).later?;
+        for (slot, node) in next.nodes[..self.nodes().len()].iter_mut().enumerate() {
+            *node = readiness(slot).later?;
         }
         if let Some(symmetry) = &self.expander.symmetry {
             let nodes = state.nodes.iter().zip(&next.nodes).take(self.nodes().len());

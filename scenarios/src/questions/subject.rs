@@ -185,8 +185,7 @@ impl<'a> Subject<'a> {
     /// arrives in time. Its regular interval shows on a fast network.
     fn observe_fast_network(&self) -> Option<u64> {
         let is_slow = hop(&self.setup.base) > FAST_HOP && self.lock.host().sees_servers();
-        let mut setup =
-            Some(self.setup).filter(|_| is_slow && self.lock.semantics().renews)?.clone();
+        let mut setup = (is_slow && self.lock.semantics().renews).then(|| self.setup.clone())?;
         setup.base.network =
             Network { transport: setup.base.network.transport, ..Network::default() };
         self.copy(&setup, self.horizon_ms).calm(1, false, false)?.lease_left_ms

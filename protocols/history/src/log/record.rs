@@ -132,7 +132,7 @@ fn pairs(text: &str) -> Option<Fields<'_>> {
 
 fn split_key(text: &str) -> Option<(&str, &str)> {
     let (key, rest) = text.split_at(text.bytes().take_while(|byte| is_key(*byte)).count());
-    Some((key, rest.strip_prefix('=')?)).filter(|_| !key.is_empty())
+    (!key.is_empty()).then_some((key, rest.strip_prefix('=')?))
 }
 
 /// Splits the value of a pair off a text.

@@ -128,7 +128,7 @@ impl<'a> Suffix<'a> {
         } else {
             let is_letters = (3..=5).contains(&word.len()) && word.chars().all(char::is_alphabetic);
             let is_name = is_zone_name(word) || self.is_whole && (is_letters || word.contains('/'));
-            self.zone = Some(Some(word).filter(|_| is_name && self.zone.is_none())?);
+            self.zone = Some((is_name && self.zone.is_none()).then_some(word)?);
         }
         Some(rest)
     }

@@ -32,10 +32,6 @@ pub(crate) struct OpenOutputFiles {
 }
 
 impl OutputFiles {
-    pub(crate) fn is_empty(&self) -> bool {
-        self.html.is_none() && self.junit.is_none() && self.markdown.is_none()
-    }
-
     /// Checks that the files can be written.
     pub(crate) fn open(&self) -> Result<OpenOutputFiles, CliError> {
         let at = |path: &Option<PathBuf>| path.as_deref().map(Output::at).transpose();

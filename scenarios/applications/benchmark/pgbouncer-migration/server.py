@@ -9,7 +9,7 @@ app = Flask(__name__)
 FIXED = os.environ["FIXED"] == "1"
 
 
-def connect() -> "closing[psycopg2.extensions.connection]":
+def connect() -> closing[psycopg2.extensions.connection]:
     db = psycopg2.connect(os.environ["DATABASE_URL"], connect_timeout=5)
     db.autocommit = True
     return closing(db)

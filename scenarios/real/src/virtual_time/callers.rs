@@ -58,10 +58,13 @@ impl Callers {
 mod tests {
     use super::*;
 
-    /// Returns the leader after each round, in which one server calls some others, and they answer.
-    fn leaders(rounds: &[(usize, &[usize])]) -> Vec<Option<usize>> {
+    /// One server calls some others, and they answer.
+    type Round = (usize, &'static [usize]);
+
+    /// Returns the leader after each round.
+    fn leaders(rounds: &[Round]) -> Vec<Option<usize>> {
         let mut callers = Callers::new(3);
-        let round = |(number, (caller, peers)): (u64, &(usize, &[usize]))| {
+        let round = |(number, (caller, peers)): (u64, &Round)| {
             let at = |millis| Time::ZERO + Duration::from_millis(100 * number + millis);
             for peer in *peers {
                 callers.observe((*caller, *peer), at(0), at(1));
@@ -74,14 +77,14 @@ mod tests {
 
     #[test]
     fn the_leader_changes_once_another_server_gets_most_answers() {
-        let (old, new): ((usize, &[usize]), (usize, &[usize])) = ((0, &[1, 2]), (2, &[1]));
+        let (old, new): (Round, Round) = ((0, &[1, 2]), (2, &[1]));
         let expected = [None, Some(0), Some(0), Some(0), Some(0), Some(2)];
         assert_eq!(leaders(&[old, old, new, new, new, new]), expected);
     }
 
     #[test]
     fn a_refused_candidate_and_a_forwarded_request_change_nothing() {
-        let (beat, vote): ((usize, &[usize]), (usize, &[usize])) = ((0, &[1, 2]), (1, &[0, 2]));
+        let (beat, vote): (Round, Round) = ((0, &[1, 2]), (1, &[0, 2]));
         let all = leaders(&[beat, beat, vote, beat, (1, &[0]), beat, (1, &[3]), (1, &[3])]);
         assert_eq!(all[1..], [Some(0); 7]);
     }

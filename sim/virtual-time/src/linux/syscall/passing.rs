@@ -38,8 +38,8 @@ impl Turn<'_> {
             } else if files.len() + data.len() / 4 > MAX_FILES {
                 return fail(EINVAL);
             }
-            for fd in data.chunks_exact(4) {
-                files.push(self.passable_file(i32::from_le_bytes(field(fd, 0)))?);
+            for fd in data.as_chunks().0 {
+                files.push(self.passable_file(i32::from_le_bytes(*fd))?);
             }
             rest = rest.get(length.next_multiple_of(ALIGNMENT)..).unwrap_or_default();
         }

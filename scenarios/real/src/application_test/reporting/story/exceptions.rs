@@ -55,7 +55,7 @@ pub(super) fn find(log: &str) -> BTreeMap<String, Exception> {
         let is_runtime =
             RUNTIMES.iter().any(|it| line.contains(it)) && !line.contains("-packages/");
         if let Some(place) = frame(line) {
-            let place = Some(place).filter(|_| !is_runtime);
+            let place = (!is_runtime).then_some(place);
             match all.last_mut() {
                 Some(last) if !line.contains("File \"") => last.1.frames.extend(place),
                 _ => traceback.get_or_insert_default().extend(place),

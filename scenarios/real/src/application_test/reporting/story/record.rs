@@ -135,7 +135,7 @@ impl Builder<'_> {
         let main = all.iter().min_by_key(|it| (it.request.effect, !self.focus.covers(it)))?;
         let part = |message: &Message, texts: Vec<&str>| {
             let has_fault = self.faults.iter().any(|it| it.meets(message));
-            let arrived = Some(message.arrived).filter(|_| !(is_lost && has_fault));
+            let arrived = (!(is_lost && has_fault)).then_some(message.arrived);
             Part { sent: message.sent, arrived, has_fault, text: texts.join("; ") }
         };
         let mut step = Step::new(
