@@ -5,6 +5,7 @@
 #     madsim.sh [dependencies | examples | commands | missing_flag]...
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+. .ci/tools.sh
 root=$PWD
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT

@@ -51,6 +51,6 @@ else
     check "$minimum"
 fi
 for target in "$@"; do
-    check 1.96 "$target"
-    check_example 1.96 "$target"
+    check "$minimum" "$target"
+    check_example "$minimum" "$target"
 done
