@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Type-checks the workspace with the minimum Rust version, and for other targets (default: macOS on arm64, and Windows).
+# Type-checks the workspace for other targets (default: macOS on arm64, and Windows).
 #
 #     platforms.sh [TARGET...]
 set -euo pipefail
@@ -16,27 +16,26 @@ if git ls-files --stage | grep '^120000'; then
     exit 1
 fi
 
-# check VERSION [TARGET]: uses conda-forge's Rust, which has standard libraries for other targets.
+# check VERSION TARGET: uses conda-forge's Rust, which has standard libraries for other targets.
 check() {
-    local toolchain=$PWD/target/rust-$1-${2:-host} std=${2:+rust-std-$2} cargo=(cargo)
+    local toolchain=$PWD/target/rust-$1-$2 std=rust-std-$2 cargo=(cargo)
     # conda-forge has no recent build of this one, so Cargo checks it from source.
-    [ "${2:-}" != aarch64-unknown-linux-gnu ] || std=rust-src cargo=(env RUSTC_BOOTSTRAP=1 cargo '-Zbuild-std=std,test')
+    [ "$2" != aarch64-unknown-linux-gnu ] || std=rust-src cargo=(env RUSTC_BOOTSTRAP=1 cargo '-Zbuild-std=std,test')
     [ -x "$toolchain/bin/cargo" ] ||
         micromamba create --quiet --yes --prefix "$toolchain" --override-channels --channel conda-forge \
-            "rust=$1" ${std:+"$std=$1"} >&2
+            "rust=$1" "$std=$1" >&2
     # A type check links nothing, so the C code of dependencies needs no cross compiler.
     TARGET_CC=true TARGET_AR=true PATH=$toolchain/bin:$PATH CARGO_TARGET_DIR=target/platforms CARGO_TARGET_X86_64_UNKNOWN_LINUX_GNU_LINKER=cc \
-        "${cargo[@]}" check --locked --quiet ${2:+--target "$2"} --message-format json-render-diagnostics > "$scratch/check.json"
-    echo "Rust $1 ${2:+for $2 }accepts the workspace"
+        "${cargo[@]}" check --locked --ignore-rust-version --quiet --target "$2" --message-format json-render-diagnostics > "$scratch/check.json"
+    echo "Rust $1 for $2 accepts the workspace"
 }
 
 # check_example VERSION TARGET: checks a user's crate, with its `fault_tests!`, against the metadata of the last check.
 check_example() (
     library=$(grep --only-matching '[^"]*/liblocklab-[0-9a-f]*\.rmeta' "$scratch/check.json" | head --lines 1)
     export CARGO_MANIFEST_DIR=$PWD/reports/examples/row-lock
-    dependencies_in "${library%/build/*}" target/platforms/debug > "$scratch/dependencies"
     rustc=("target/rust-$1-$2/bin/rustc" --edition 2024 --target "$2" --emit metadata --out-dir "$scratch"
-        "@$scratch/dependencies" --extern "locklab=$library")
+        -L "$(dirname "$library")" -L dependency=target/platforms/debug/deps --extern "locklab=$library")
     "${rustc[@]}" --crate-type lib --crate-name row_lock "$CARGO_MANIFEST_DIR/src/lib.rs"
     for file in "$CARGO_MANIFEST_DIR"/{src/main,tests/*}.rs; do
         "${rustc[@]}" --test --crate-name program --extern "row_lock=$scratch/librow_lock.rmeta" "$file"
@@ -44,13 +43,8 @@ check_example() (
     echo "Rust $1 for $2 accepts the example crate"
 )
 
-minimum=$(sed --quiet 's/^rust-version = "\(.*\)"$/\1/p' Cargo.toml)
-if [[ $(rustc --version) == "rustc $minimum."* ]]; then
-    echo "the other steps use Rust $minimum"
-else
-    check "$minimum"
-fi
+# This is the latest release that conda-forge has.
 for target in "$@"; do
-    check "$minimum" "$target"
-    check_example "$minimum" "$target"
+    check 1.96 "$target"
+    check_example 1.96 "$target"
 done
