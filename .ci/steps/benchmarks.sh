@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the benchmarks of `locklab test`, and writes the tables of docs/benchmarks.md.
+# Runs the benchmarks of `locklab test`, and writes the tables of reports/results/benchmarks.md.
 # It takes most of a day on one core. Run it again to continue; another build of Locklab starts afresh.
 #
 #     benchmarks.sh [applications | libraries | seeded | clusters]...
@@ -10,7 +10,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
 unset RUSTFLAGS LOCKLAB_REWRITE
-page=docs/benchmarks.md
+page=reports/results/benchmarks.md
 
 # in_parallel COMMAND...: runs it for each input line, one on each core. The command keeps its results, so failures show later.
 in_parallel() {
@@ -63,7 +63,7 @@ libraries() {
         reports/scripts/install-servers.sh redis-server postgresql memcached etcd-server zookeeper consul -- 'moto[server]' >&2
     local run=(scenarios/library-bugs/run.py --locklab "$LOCKLAB" --work "$work/libraries" --jobs 1)
     sed --quiet 's/^name = "\(.*\)"$/\1/p' scenarios/library-bugs/cases.toml | in_parallel "${run[@]}"
-    publish Libraries 'Each test has five minutes, and ends once it has found its known bug. Its findings include the [confirmed bugs](library-bugs.md#bugs-in-current-releases) of that version.' \
+    publish Libraries 'Each test has five minutes, and ends once it has found its known bug. Its findings include the [confirmed bugs](../../docs/library-bugs.md#bugs-in-current-releases) of that version.' \
         "${run[@]}" current known held-out fixed held-out-fixed
     publish 'Libraries of the blind trial' 'Each test has five minutes. Only the violated guarantee is compared, which another bug can violate too.' "${run[@]}" blind
 }

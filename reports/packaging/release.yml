@@ -18,9 +18,11 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - run: rustup update stable && rustup target add ${{ matrix.target }}
+      - uses: actions/setup-python@v6
+        with: { python-version: "3.15" }
       - run: |
           python3 -m venv "$RUNNER_TEMP/tools"
-          "$RUNNER_TEMP/tools/bin/pip" install 'maturin[zig]>=1.9,<2'
+          "$RUNNER_TEMP/tools/bin/pip" install 'maturin[zig]>=1.17,<2'
           echo "$RUNNER_TEMP/tools/bin" >> "$GITHUB_PATH"
       - run: reports/packaging/package-kit.sh python --target ${{ matrix.target }} --strip
       - if: runner.os == 'Linux'
@@ -36,7 +38,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-java@v6
-        with: { distribution: temurin, java-version: "17" }
+        with: { distribution: temurin, java-version: "25" }
       - run: for kit in node java go; do reports/packaging/package-kit.sh "$kit"; done
       - uses: actions/upload-artifact@v7
         with: { name: package-kits, path: target/packages/* }
@@ -50,7 +52,7 @@ jobs:
       - env: { GH_TOKEN: "${{ github.token }}" }
         run: |
           reports/packaging/notes.sh "${GITHUB_REF_NAME#v}" > notes.md
-          gh release create "$GITHUB_REF_NAME" --title "Locklab ${GITHUB_REF_NAME#v}" --notes-file notes.md packages/*
+          gh release create "$GITHUB_REF_NAME" --title "Locklab ${GITHUB_REF_NAME#v}" --notes-file notes.md packages/* reports/results/*
   site:
     runs-on: ubuntu-latest
     permissions: { contents: read, pages: write, id-token: write }

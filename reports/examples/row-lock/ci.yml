@@ -8,7 +8,7 @@ jobs:
       - uses: actions/checkout@v7
       - run: cargo test
       # Exit codes 1 and 3 are verdicts, which the gate evaluates.
-      - run: cargo run -- compare --protocol row-lock --json report.json --html report.html || [[ $? == [13] ]]
+      - run: cargo run -- compare row-lock --json report.json --html report.html || [[ $? == [13] ]]
       - run: cargo run -- gate --baseline baseline.json --report report.json --markdown gate.md
       - if: always() && hashFiles('gate.md') != ''
         run: cat gate.md >> "$GITHUB_STEP_SUMMARY"

@@ -113,7 +113,7 @@ pub(super) const MUTANTS: &str = "Examples:
       Test all mutants; run this in the source tree
   locklab mutants --only T1 --only R6
       Test two mutants
-  locklab mutants --record docs/mutation-results.md --json mutants.json
+  locklab mutants --record results.md --json mutants.json
       Write Markdown and JSON results; repeat the command to resume after an interruption
   locklab mutants --list
       List the mutants

@@ -3,20 +3,14 @@
 use locklab::prelude::*;
 use locklab::proptest::proptest;
 use locklab::proptest::test_runner::{Config, RngSeed};
-use locklab::scenarios::scenario::Scenario;
-use locklab::sim::fault::{FaultDuration, Pause, StrikeTime, Target};
 use row_lock::RowLock;
 
 #[test]
 fn a_short_pause_breaks_nothing() {
-    let pause = Pause {
-        target: Target::Holder.into(),
-        lasting: FaultDuration::For(Duration::from_millis(300)),
-    };
-    let scenario =
-        Scenario::new("short-pause").fault(StrikeTime::At(Duration::from_secs(5)), pause.into());
+    let scenario = Scenario::new("short-pause")
+        .fault(granted(), pause(Target::Holder, Duration::from_millis(300)));
     for seed in 0..20 {
-        locklab::run(&RowLock::default(), &scenario, seed).assert_promises();
+        scenario.run::<RowLock>(seed).assert_promises();
     }
 }
 

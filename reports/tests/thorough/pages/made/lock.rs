@@ -26,7 +26,7 @@ pub(super) fn page(folder: &str) -> String {
 fn run(name: &str, is_first: bool) -> String {
     let headings = if is_first { "title\n\nheads\nrule\n" } else { "" };
     format!(
-        "$ locklab run gc-pause-past-lease-unfenced --protocol {name} --seeds 20 --quiet\n\
+        "$ locklab run gc-pause-past-lease-unfenced {name} --seeds 20 --quiet\n\
          {headings}[...]\nmutual-exclusion\n[...]\nno-lost-update\n[...]\n"
     )
 }

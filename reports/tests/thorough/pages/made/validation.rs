@@ -1,21 +1,19 @@
 //! The validation page, from the recorded results.
 
 use super::{code, table};
-use locklab_limits::validation::{Agreement, Evidence, Measured, results};
+use locklab_limits::validation::{Evidence, Measured, results};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns the summary, the table of results, and the limits of the comparison.
 pub(super) fn page() -> String {
     let all = results();
-    let total = all.iter().fold(Agreement::default(), |sum, it| sum + it.standard + it.random);
     let optimistic = all.iter().filter(|it| it.is_optimistic()).map(|it| code(&it.product));
-    let optimistic = match Vec::from_iter(optimistic).join(", ") {
+    let summary = match Vec::from_iter(optimistic).join(", ") {
         names if names.is_empty() => {
             "In these scenarios, no profile misses a violation that its library shows.".into()
         }
         names => format!("These profiles miss a violation that their library shows: {names}."),
     };
-    let summary = format!("Across {} profiles, {total} verdicts agree. {optimistic}", all.len());
     let heads = [
         "Profile",
         "Library",

@@ -2,6 +2,10 @@
 //!
 //! The engine reuses a start only at exactly the same time. Real starts take a moment, so waiting for
 //! the next point on a grid changes nothing that an application may rely on.
+//!
+//! A start is reused only at the same virtual time. A process that was frozen earlier has read the
+//! clock, and a check that remembers an old reading can pass wrongly. The engine's cache is keyed by
+//! everything that a start can observe, so a run has the same hash with and without it.
 
 use super::Driver;
 use crate::application_test::description::application::failure;
