@@ -29,6 +29,14 @@ dependencies_in() {
     find "${@/%//build}" -mindepth 3 -maxdepth 3 -name out -printf '-Ldependency=%p\n'
 }
 
+# externs_of MESSAGES CRATE...: prints the flags that let rustc import these crates, from Cargo's JSON messages.
+externs_of() {
+    local crate
+    for crate in "${@:2}"; do
+        echo "--extern=$crate=$(grep --only-matching "[^\"]*/lib$crate\(-[0-9a-f]*\)\?\.rlib" "$1" | tail --lines 1)"
+    done
+}
+
 # check_gofmt DIRECTORY...
 check_gofmt() {
     local changes

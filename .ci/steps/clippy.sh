@@ -15,6 +15,7 @@ cargo clippy --locked --workspace --test '*' -- -D warnings
 (cd reports/examples/async && cargo fmt --check && cargo clippy --locked --workspace --all-targets -- -D warnings)
 (cd reports/tests/omnipaxos-lock && cargo fmt --check && cargo clippy --locked --all-targets -- -D warnings)
 (cd scenarios/applications/benchmark/tokio-slow-call && cargo fmt --check && cargo clippy --locked -- -D warnings)
+cargo clippy --locked --manifest-path reports/examples/tokio/Cargo.toml --package lease-service -- -D warnings
 # A check links nothing, so it does not need libFuzzer.
 CUSTOM_LIBFUZZER_PATH=/dev/null cargo check "${json[@]}" --manifest-path reports/fuzz/Cargo.toml --package libfuzzer-sys >> "$scratch/build.json"
 cargo check "${json[@]}" --manifest-path reports/examples/tokio/Cargo.toml -p postgres-lock -p rslock-using -p rslock > "$scratch/clients.json"
@@ -33,7 +34,7 @@ use_crates() {
 # lint DIRECTORY CRATE FILE...: lints a package's library, if it has one, and its programs.
 lint() (
     export CARGO_MANIFEST_DIR=$PWD/$1
-    clippy=(clippy-driver --edition 2024 --emit metadata --out-dir "$scratch" -D warnings "@$scratch/dependencies" "${externs[@]}")
+    clippy=(env CARGO_BIN_EXE_lease-server= clippy-driver --edition 2024 --emit metadata --out-dir "$scratch" -D warnings "@$scratch/dependencies" "${externs[@]}")
     if [ -f "$1/src/lib.rs" ]; then
         "${clippy[@]}" --crate-type lib --crate-name "$2" "$1/src/lib.rs"
         clippy+=(--extern "$2=$scratch/lib$2.rmeta")
@@ -55,6 +56,7 @@ export CLIPPY_CONF_DIR=$PWD/reports/examples/tokio
 use_crates clients rslock tokio_postgres
 (
     use_crates build tokio
+    lint reports/examples/tokio/lease-service lease_service reports/examples/tokio/lease-service/tests/faults.rs
     lint scenarios/kits/rust locklab_adapter scenarios/kits/rust/lock.rs scenarios/adapters/rslock/src/main.rs
 )
 use_crates clients tokio

@@ -18,10 +18,8 @@ json=(--message-format json-render-diagnostics)
 cargo build --locked --release "${json[@]}" > "$scratch/build.json"
 cargo build "${manifest[@]}" "${json[@]}" --package raft | grep '"opt_level":"2"\|libslog' >> "$scratch/build.json"
 dependencies_in "$PWD"/target/{release,raft-rs/debug} > "$scratch/dependencies"
+externs_of "$scratch/build.json" locklab raft protobuf slog >> "$scratch/dependencies"
 flags=(--edition 2024 "@$scratch/dependencies")
-for crate in locklab raft protobuf slog; do
-    flags+=(--extern "$crate=$(grep --only-matching "[^\"]*/lib$crate\(-[0-9a-f]*\)\?\.rlib" "$scratch/build.json" | tail --lines 1)")
-done
 library=(--crate-type lib --crate-name raft_rs_lock src/lib.rs)
 user=(--extern raft_rs_lock=libraft_rs_lock.rlib)
 

@@ -18,6 +18,10 @@ use std::time::Duration;
 /// The stack size of a run. Unoptimised futures are large.
 const STACK_SIZE: usize = 16 << 20;
 
+const SPAWNED_ON_TOKIO: &str = "a task was spawned on the real tokio, and madsim cannot run it. A \
+    dependency such as openraft does that. Test the unmodified service with `locklab::kit::Cluster` \
+    instead; see docs/how-to/service.md";
+
 /// What to run.
 pub struct Execution {
     /// The lock.
@@ -36,7 +40,7 @@ impl Execution {
     /// Runs on a new thread, because madsim can seed the order of hash maps only once per thread.
     pub fn run(self) -> RunOutcome {
         let thread = std::thread::Builder::new().stack_size(STACK_SIZE);
-        let thread = thread.spawn(move || with_seeded_tokio(self.seed, || self.run_here()));
+        let thread = thread.spawn(move || inside_tokio(self.seed, || self.run_here()));
         let result = thread.expect("a thread for the run can be started").join();
         result.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     }
@@ -98,23 +102,23 @@ fn conclude(outcome: &mut RunOutcome, failure: Option<Failure>) {
     }
 }
 
-/// Seeds the generator from which `tokio::select!` picks its first branch.
+/// Runs inside a runtime of the real tokio, which polls none of its tasks.
 ///
-/// tokio derives it from a counter that all threads share, which madsim cannot intercept. The only
-/// way to set it is to enter a runtime that has a seed, and that API needs `--cfg tokio_unstable`.
+/// The runtime seeds the generator from which `tokio::select!` picks its first branch. tokio
+/// otherwise derives it from a counter that all threads share, which madsim cannot intercept.
 #[allow(unexpected_cfgs)]
-fn with_seeded_tokio<T>(seed: u64, run: impl FnOnce() -> T) -> T {
+fn inside_tokio(seed: u64, run: impl FnOnce() -> RunOutcome) -> RunOutcome {
+    let mut builder = tokio::runtime::Builder::new_current_thread();
     #[cfg(tokio_unstable)]
-    {
-        use tokio::runtime::{Builder, RngSeed};
-        let seed = RngSeed::from_bytes(&seed.to_le_bytes());
-        let runtime = Builder::new_current_thread().rng_seed(seed).build();
-        let runtime = runtime.expect("a runtime without drivers needs no resources");
-        runtime.handle().block_on(tokio::task::unconstrained(async { run() }))
-    }
+    builder.rng_seed(tokio::runtime::RngSeed::from_bytes(&seed.to_le_bytes()));
     #[cfg(not(tokio_unstable))]
-    {
-        let _unusable = seed;
-        run()
+    let _unusable = seed;
+    let runtime = builder.build().expect("a runtime without drivers needs no resources");
+    let mut outcome = runtime.handle().block_on(tokio::task::unconstrained(async { run() }));
+    if runtime.metrics().num_alive_tasks() > 0 {
+        // Part of the code never ran, so not even a violation can be trusted.
+        let unknown = Verdict::Unknown { reason: SPAWNED_ON_TOKIO.to_owned() };
+        outcome.verdicts.values_mut().for_each(|verdict| *verdict = unknown.clone());
     }
+    outcome
 }

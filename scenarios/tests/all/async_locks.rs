@@ -199,10 +199,11 @@ fn files_survive_a_crash_unless_the_disk_is_wiped() {
 }
 
 #[test]
-fn a_busy_loop_and_the_event_limit_end_the_run() {
+fn a_busy_loop_a_foreign_task_and_the_event_limit_end_the_run() {
     let limited = Scenario { max_events: 100, ..scenario("") };
     for (outcome, expected) in [
         (outcome::<SPINS>(&scenario("")), "without ever waiting"),
+        (outcome::<SPAWNS_ON_TOKIO>(&scenario("")), "spawned on the real tokio"),
         (outcome::<CORRECT>(&limited), "limit of 100 events"),
     ] {
         let verdict = &outcome.verdicts[&Guarantee::Progress];

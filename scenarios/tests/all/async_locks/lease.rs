@@ -22,6 +22,8 @@ pub(super) const SPINS: u8 = 5;
 pub(super) const NOT_CANCEL_SAFE: u8 = 6;
 /// The lock declares that it renews, but does not.
 pub(super) const NEVER_RENEWS: u8 = 7;
+/// The server waits for a task on the real tokio.
+pub(super) const SPAWNS_ON_TOKIO: u8 = 8;
 
 const REQUESTS: u64 = 0;
 const TIMEOUT: Duration = Duration::from_secs(1);
@@ -70,6 +72,9 @@ impl<const FLAW: u8> AsyncLock for Lease<FLAW> {
                 return Err("stale pid file".into());
             }
             madsim::fs::File::create("pid").await?;
+        }
+        if FLAW == SPAWNS_ON_TOKIO {
+            tokio::spawn(async {}).await?;
         }
         let endpoint = Endpoint::bind(context.address()).await?;
         let (mut leases, mut tokens) = (BTreeMap::<String, (u64, Instant)>::new(), 0);

@@ -1,0 +1,33 @@
+#!/usr/bin/env bash
+# Tests the example service on openraft: the correct one passes, and one that does not sync fails.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+. .ci/tools.sh
+need_virtual_time
+root=$PWD
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+
+# The client and its test are compiled against the ordinary build, which saves building Locklab a second time.
+cargo build --locked --release --message-format json-render-diagnostics > "$scratch/build.json"
+{ dependencies_in "$root/target/release" && externs_of "$scratch/build.json" locklab serde serde_json tokio; } > "$scratch/flags"
+
+# In a copy, the workspace's flags do not apply, and failures are not saved in the repository.
+cp -r reports/examples/tokio/. "$scratch"
+cd "$scratch"
+sed -i "s|\"../../..\"|\"$root/reports\"|" ./*/Cargo.toml
+export CARGO_TARGET_DIR=$root/target/service CARGO_MANIFEST_DIR=$scratch/lease-service
+rustc --edition 2024 @flags -C opt-level=1 --crate-type lib --crate-name lease_service lease-service/src/lib.rs
+env "CARGO_BIN_EXE_lease-server=$CARGO_TARGET_DIR/debug/lease-server" \
+    rustc --edition 2024 @flags --extern lease_service=liblease_service.rlib --test lease-service/tests/faults.rs
+
+cargo build --locked --quiet --package lease-service
+./faults --show-output
+
+sed -i 's/file.sync_data()/Ok(())/' lease-service/src/server/disk.rs
+cargo build --locked --quiet --package lease-service
+if ./faults > log 2>&1 || ! grep --quiet 'after power loss' log; then
+    cat log
+    echo "the missing sync was not found" >&2
+    exit 1
+fi
