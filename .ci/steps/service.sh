@@ -22,7 +22,9 @@ env "CARGO_BIN_EXE_lease-server=$CARGO_TARGET_DIR/debug/lease-server" \
     rustc --edition 2024 @flags --extern lease_service=liblease_service.rlib --test lease-service/tests/faults.rs
 
 cargo build --locked --quiet --package lease-service
-./faults --show-output
+./faults --show-output | tee log
+# The cases of leadership must hit the true leader, which is not the first server.
+grep --quiet --extended-regexp 'through [0-9]{2,} leader changes' log
 
 sed -i 's/file.sync_data()/Ok(())/' lease-service/src/server/disk.rs
 cargo build --locked --quiet --package lease-service

@@ -96,6 +96,7 @@ pub(super) fn run(
     profile: &Profile,
     case: &Case,
 ) -> Result<History, RealError> {
+    environment.await_leader()?;
     environment.start_run();
     let rewrites = environment.rewrites();
     if case.control.shows_servers {

@@ -77,6 +77,8 @@ pub(super) struct Cluster {
     failover: Vec<Failover>,
     /// Known only in runs that report their traffic.
     pub(super) callers: Callers,
+    /// Whether the servers have had the time to show their first leader in their traffic.
+    pub(super) has_awaited_leader: bool,
     /// The latest `setup` command.
     setup: Option<Setup>,
 }
@@ -97,6 +99,7 @@ impl Cluster {
             servers: vec![server; layout.servers.len()],
             failover: layout.groups.iter().filter_map(failover).collect(),
             callers: Callers::new(layout.servers.len()),
+            has_awaited_leader: false,
             layout,
             checks: Checks::new(operator),
             setup: None,

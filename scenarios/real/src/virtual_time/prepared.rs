@@ -86,6 +86,7 @@ impl Snapshots {
             *stage = match std::mem::take(stage) {
                 Stage::Begun(mut environment) => {
                     preparation.finish(&mut *environment)?;
+                    environment.await_leader()?;
                     environment.freeze()?.map_or(Stage::Unforkable, |it| Stage::Frozen(it.into()))
                 }
                 other => other,

@@ -1,6 +1,7 @@
 //! Environments for the scripted cases of `locklab test`, which report every message of a client.
 
 use super::VirtualLibrary;
+use super::callers::Callers;
 use super::environment::VirtualEnvironment;
 use super::rejections::{RejectionTrap, RequestKey};
 use super::workers::{COUNTED_SEEDS, RECURRING_STARTS, start_seed};
@@ -16,6 +17,9 @@ use std::time::Duration;
 
 const LATENCY: Duration = Duration::from_micros(250);
 const MAX_JITTERED_LATENCY: Duration = Duration::from_millis(2);
+
+/// The time in which a cluster must elect a leader and exchange a few heartbeats.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The percentage of system calls after which threads switch in a run with jitter.
 const JITTER_PREEMPTION: u32 = 30;
@@ -108,6 +112,11 @@ pub(crate) trait ScriptedEnvironment: Environment {
         Vec::new()
     }
 
+    /// Lets the servers run idle until their traffic shows which one leads, if nothing else does.
+    fn await_leader(&mut self) -> Result<(), RealError> {
+        Ok(())
+    }
+
     /// The number of files that the servers have replaced, removed or shortened.
     fn rewrites(&self) -> u64 {
         0
@@ -129,6 +138,20 @@ impl VirtualEnvironment {
 }
 
 impl ScriptedEnvironment for VirtualEnvironment {
+    fn await_leader(&mut self) -> Result<(), RealError> {
+        if !self.layout.recipe.elects_silently() || self.cluster.has_awaited_leader {
+            return Ok(());
+        }
+        self.cluster.has_awaited_leader = true;
+        // Candidates call too, and under load every message looks like an answer.
+        self.cluster.callers = Callers::new(self.layout.servers.len());
+        let deadline = self.world.now() + LEADER_TIMEOUT;
+        while self.cluster.callers.leader().is_none() && self.world.now() < deadline {
+            self.step(deadline, &mut Vec::new())?;
+        }
+        Ok(())
+    }
+
     fn rewrites(&self) -> u64 {
         self.disk_activities().map(|it| it.rewrites).sum()
     }
