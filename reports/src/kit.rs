@@ -132,7 +132,8 @@ impl Test {
         conclude::<L>(|caller| campaign::search(&self, caller));
     }
 
-    /// Runs only the scripted scenario in this file, such as the `scenario.toml` of a failure.
+    /// Runs only the scenario in this file. A scripted one, such as the `scenario.toml` of a failure,
+    /// runs once. Any other runs as in `locklab run`, with five seeds from [`seed`](Self::seed) on.
     ///
     /// # Panics
     ///

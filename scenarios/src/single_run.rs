@@ -147,10 +147,17 @@ impl<'a> SingleRun<'a> {
     /// fault is injected neither with this seed nor with others.
     #[track_caller]
     pub fn assert_promises(&self) {
-        if let Some((what, reasons)) = self.failure() {
-            let place = format!("{}, seed {}", self.scenario.name, self.outcome.seed);
-            panic!("{} {what} in {place}\n{reasons}\n\n{}", self.lock.get().name(), self.story());
+        if let Some(report) = self.failure_report() {
+            panic!("{report}");
         }
+    }
+
+    /// Returns the message with which [`assert_promises`](Self::assert_promises) would panic.
+    pub fn failure_report(&self) -> Option<String> {
+        let (what, reasons) = self.failure()?;
+        let (name, story) = (self.lock.get().name(), self.story());
+        let place = format!("{}, seed {}", self.scenario.name, self.outcome.seed);
+        Some(format!("{name} {what} in {place}\n{reasons}\n\n{story}"))
     }
 
     fn failure(&self) -> Option<(&'static str, String)> {

@@ -6,13 +6,16 @@ use super::process::Caller;
 use super::{Test, Verdict};
 use locklab_real::campaign::{Settings, TestOptions};
 use locklab_real::library_test::{self, TestArtifact};
-use locklab_real::{Adapter, Site, VirtualLibrary, recipe};
+use locklab_real::{Adapter, Recipe, Site, VirtualLibrary, recipe};
+use locklab_scenarios::registry::Registry;
+use locklab_scenarios::scenario::Scenario;
+use locklab_scenarios::single_run;
 use locklab_sim::names::unknown;
 use locklab_test_report::{GuaranteeName, Unmet};
 use locklab_text::accepted::Accepted;
 use locklab_text::terminal::Terminal;
 use locklab_text::test_report::{self, Outcome};
-use locklab_text::visible::{visible_page, visible_path};
+use locklab_text::visible::{visible, visible_page, visible_path};
 use std::fmt::Display;
 use std::path::Path;
 use std::time::Duration;
@@ -20,7 +23,14 @@ use std::time::Duration;
 /// Captured output has no width and no colours.
 pub(super) const PLAIN: Terminal = Terminal { width: 100, colours: false };
 
-fn open(test: &Test, adapter: Adapter, lease: Option<Duration>) -> Result<VirtualLibrary, Failure> {
+/// The seeds of a scenario that has no script.
+const SEEDS: u64 = 5;
+
+fn warn(problem: &str) {
+    eprintln!("warning: {problem}");
+}
+
+fn servers(test: &Test, adapter: &Adapter) -> Result<(Site, Recipe), Failure> {
     VirtualLibrary::check_platform().map_err(|why| {
         Failure::untested(format!(
             "{why}\n  help: on such a machine, mark the test with `#[ignore]`"
@@ -30,8 +40,11 @@ fn open(test: &Test, adapter: Adapter, lease: Option<Duration>) -> Result<Virtua
         Some(cluster) => cluster.recipe()?,
         None => recipe(&adapter.about.servers[0]).map_err(Failure::untested)?,
     };
-    let site = Site::in_shared_process().map_err(Failure::untested)?;
-    let warn = |problem: &str| eprintln!("warning: {problem}");
+    Ok((Site::in_shared_process().map_err(Failure::untested)?, recipe))
+}
+
+fn open(test: &Test, adapter: Adapter, lease: Option<Duration>) -> Result<VirtualLibrary, Failure> {
+    let (site, recipe) = servers(test, &adapter)?;
     library_test::open(site, adapter, recipe, lease, warn).map_err(Failure::untested)
 }
 
@@ -86,12 +99,33 @@ pub(super) fn search(test: &Test, caller: &Caller) -> Verdict {
     }
 }
 
+/// Runs a scenario as `locklab run` does.
+fn unscripted(test: &Test, caller: &Caller, scenario: &Scenario) -> Verdict {
+    let adapter = caller.adapter(test)?;
+    let (site, recipe) = servers(test, &adapter)?;
+    let library = VirtualLibrary::open(site, adapter, recipe, warn).map_err(Failure::untested)?;
+    let lock = library.add_to(Registry::empty()).entries()[0].build(scenario);
+    let name = visible(&scenario.name);
+    if let Some(why) = scenario.why_not_for(&*lock) {
+        return Err(Failure::untested(format!("cannot run `{name}`: {why}")));
+    }
+    for seed in (0..SEEDS).map(|nth| test.seed.wrapping_add(nth)) {
+        if let Some(report) = single_run::run(&*lock, scenario, seed).failure_report() {
+            return Err(Failure::NotPassed { report });
+        }
+    }
+    Ok(format!("The lock kept its promises in `{name}`, with {SEEDS} seeds."))
+}
+
 pub(super) fn scenario(test: &Test, caller: &Caller, file: &Path) -> Verdict {
     let (name, required) = (visible_path(file), required(test)?);
     let invalid = |why: &dyn Display| Failure::untested(format!("cannot run `{name}`: {why}"));
     let text = locklab_scenarios::input::read_toml(file).map_err(|why| invalid(&why))?;
-    let scenario = TestArtifact::from_scenario(&text);
-    let scenario = scenario.ok_or_else(|| invalid(&"a scripted scenario needs a `[[session]]`"))?;
+    let Some(scenario) = TestArtifact::from_scenario(&text) else {
+        let scenario = Scenario::from_toml(&name, &text).map_err(Failure::untested)?;
+        let required = required.iter().map(|it| it.guarantee());
+        return unscripted(test, caller, &required.fold(scenario, Scenario::require));
+    };
     let scenario = scenario.map_err(|why| invalid(&why))?;
     let mut adapter = caller.adapter(test)?;
     adapter.about.options.extend(scenario.options.clone());

@@ -123,6 +123,16 @@ fn each_call_tests_its_own_lock_and_leaves_other_processes_alone() {
 }
 
 #[test]
+fn a_scenario_without_a_script_is_held_to_promises_and_requirements() {
+    let package = tempfile::tempdir().unwrap();
+    let scenario = "name = 'pause'\nheal_at = '8s'\n[lock]\nlease = '2s'\n[[fault]]\n\
+                    when = { event = 'granted' }\npause = { target = 'holder', for = '5s' }";
+    std::fs::write(package.path().join("pause.toml"), scenario).unwrap();
+    let text = failure("required", package.path(), &[("REQUIRE", "mutual-exclusion")]);
+    assert_has(&text, &["kept its promises in `pause`", "in pause, seed 1", "mutual-exclusion"]);
+}
+
+#[test]
 fn a_test_that_cannot_run_fails_with_the_cause() {
     let package = tempfile::tempdir().unwrap();
     let server = "name = 'mine'\n[[process]]\nname = 'mine'\nversion = ['no-such-server', '-v']\n\

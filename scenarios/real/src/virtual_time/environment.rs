@@ -262,7 +262,7 @@ impl Environment for VirtualEnvironment {
     }
 
     fn leaders(&self) -> Vec<ServerId> {
-        match self.tracer.only_clients && self.layout.recipe.elects_silently() {
+        match self.layout.recipe.elects_silently() {
             true => Vec::from_iter(self.cluster.callers.leader().map(ServerId::at)),
             false => self.cluster.leaders(),
         }

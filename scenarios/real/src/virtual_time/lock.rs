@@ -3,6 +3,7 @@
 use super::environment::VirtualEnvironment;
 use super::leader::LEADS_TIMEOUT;
 use super::library::VirtualLibrary;
+use super::scripted::ScriptedEnvironment as _;
 use crate::unsupported::unsupported_in_virtual_time;
 use locklab_contract::application::Arrivals;
 use locklab_contract::contract::{Assumption, Guarantee, Promise, Semantics};
@@ -112,12 +113,14 @@ impl LibraryLock {
         let (layout, plan) = (Arc::clone(&self.library.layout), Arc::new(scenario.plan()));
         let (lease, semantics) = (self.lease, self.semantics());
         let (seed, traces) = (config.seed, config.report_traffic);
+        let config = Config { report_traffic: traces || layout.recipe.elects_silently(), ..config };
         self.library.workers.run(Arc::clone(&plan), config, move |environment| {
             let spec =
                 RunSpec { traces, ..layout.adapter.run_spec(&layout.recipe, plan, lease, seed) };
-            let environment = environment.map(|mut environment| {
+            let environment = environment.and_then(|mut environment| {
                 environment.has_backoff = has_backoff;
-                environment
+                environment.await_leader()?;
+                Ok(environment)
             });
             Execution::of(&spec, semantics, environment)
         })

@@ -149,6 +149,7 @@ impl ScriptedEnvironment for VirtualEnvironment {
         while self.cluster.callers.leader().is_none() && self.world.now() < deadline {
             self.step(deadline, &mut Vec::new())?;
         }
+        self.tracer.take();
         Ok(())
     }
 
