@@ -310,7 +310,8 @@ impl RecordLock {
             assumes.extend(self.visible_renewals());
             if self.recipe == LeaseRecipe::KubernetesLease {
                 // It counts from the answer, which may have been on its way for long, or wait while the client pauses.
-                assumes.push(Assumption::DelayAtMost(slack / 2));
+                // A connection delivers an answer after any outage.
+                assumes.extend([Assumption::DelayAtMost(slack / 2), Assumption::LosslessLinks]);
             }
             Promise { guarantee: Guarantee::MutualExclusion, assumes }
         };

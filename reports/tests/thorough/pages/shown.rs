@@ -206,6 +206,13 @@ fn every_page_with_a_command_is_in_a_part() {
     assert_eq!(others.collect::<Vec<_>>(), Vec::<&String>::new());
 }
 
+/// Regenerating a page would otherwise turn a false alarm into the expected output.
+#[test]
+fn no_page_shows_an_unexpected_result() {
+    let pages = all().into_iter().filter(|page| page.text.contains("UNEXPECTED"));
+    assert_eq!(Vec::from_iter(pages.map(|page| page.path)), Vec::<String>::new());
+}
+
 #[test]
 fn scenarios_that_pages_show_can_be_read() {
     let mut count = 0;

@@ -11,7 +11,7 @@ use locklab_virtual_time::{Delivery, Event, NodeId};
 impl VirtualEnvironment {
     /// Runs the world until one event or the cluster's next deadline, at most until `deadline`.
     /// Returns true if there is output for the host.
-    pub(super) fn step(
+    pub(in super::super) fn step(
         &mut self,
         deadline: Time,
         notices: &mut Vec<Notice>,
