@@ -67,6 +67,6 @@ for application in bull-reconnect bullmq-outage cron-stall knex; do
         npm install --silent
         PATH=../node_modules/.bin:$PATH
         oxlint --deny-warnings "${scripts[@]}"
-        tsc --allowJs --checkJs --noEmit --strict --skipLibCheck --module nodenext "${scripts[@]}"
+        tsc --allowJs --checkJs --noEmit --strict --skipLibCheck --module nodenext --types node "${scripts[@]}"
     )
 done

@@ -7,13 +7,13 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 check_gofmt scenarios/library-bugs
 need_virtual_time
+need micromamba
 command -v redis-server > /dev/null || reports/scripts/install-servers.sh redis-server -- redis
 
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
 if [ "${1:-}" = cluster ]; then
-    need micromamba
     # shellcheck disable=SC1091
     . target/clients/activate
     XDG_CACHE_HOME=$scratch/cache python3 scenarios/library-bugs/clusters.py --locklab "$PWD/target/release/locklab" \

@@ -22,4 +22,4 @@ cp "$tests" "$scratch/tests"
 chown nobody "$scratch"
 cd "$scratch"
 setpriv --reuid nobody --regid "$(id -g nobody)" --clear-groups \
-    env PATH=/usr/bin:/bin LOCKLAB_TEST_GUESTS="$scratch" ./tests --quiet
+    env "PATH=$(dirname "$(command -v cc)"):/usr/bin:/bin" LOCKLAB_TEST_GUESTS="$scratch" ./tests --quiet

@@ -4,7 +4,7 @@
 Outside the blind group, a case ends once its known bug is found.
 A case that already has a result for the same limits is skipped, so an interrupted campaign resumes.
 The CPU time of a case excludes its installation, and is meaningful on a shared machine too.
-Exits with 3 if a result differs from the expected one. Needs Python 3.15.
+Exits with 3 if a result differs from the expected one. Needs Python 3.15 and micromamba.
 """
 
 import argparse
@@ -26,25 +26,41 @@ Case = dict[str, Any]
 BENCHMARK = tomllib.loads((HERE / "cases.toml").read_text())
 CASES: dict[str, Case] = {case["name"]: case for case in BENCHMARK["case"]}
 
+# Many of the pinned releases do not install or start on a later one.
+LIBRARY_PYTHON = "python=3.11"
+
+
+def library_python(work: Path) -> Path:
+    """Installs the interpreter for the pinned packages, and returns its directory."""
+    prefix = work.resolve() / "python"
+    if not (prefix / "bin" / "pip").exists():
+        create = ["micromamba", "create", "--yes", "--quiet", "--prefix", str(prefix)]
+        channel = ["--override-channels", "--channel", "conda-forge"]
+        subprocess.run([*create, *channel, LIBRARY_PYTHON, "pip"], check=True, stdout=sys.stderr)
+    return prefix / "bin"
+
 
 def install(case: Case, work: Path) -> dict[str, str]:
     """Installs the pinned packages, and returns an environment in which adapters find them."""
     pins: list[str] = [*case.get("pip", []), *case.get("npm", [])]
     target = work / "packages" / re.sub(r"[^\w.-]+", "_", "+".join(pins) or "none")
+    environment = dict(os.environ)
+    if "pip" in case:
+        environment["PATH"] = f"{library_python(work)}{os.pathsep}{environment['PATH']}"
     if pins and not target.exists():
         partial = target.with_name(f"{target.name}.{os.getpid()}")
         partial.mkdir(parents=True)
-        pip = [sys.executable, "-m", "pip", "install", "-q", "--disable-pip-version-check"]
+        pip = ["python3", "-m", "pip", "install", "-q", "--disable-pip-version-check"]
         npm = ["npm", "install", "--silent", "--no-audit", "--no-fund", "--ignore-scripts"]
         command = (
             [*pip, "--target"] if "pip" in case else [*npm, "--no-update-notifier", "--prefix"]
         )
-        subprocess.run([*command, str(partial), *pins], check=True)
+        subprocess.run([*command, str(partial), *pins], env=environment, check=True)
         if target.exists():  # Another invocation installed them meanwhile.
             shutil.rmtree(partial)
         else:
             partial.rename(target)
-    return {**os.environ, "PYTHONPATH": str(target), "NODE_PATH": str(target / "node_modules")}
+    return {**environment, "PYTHONPATH": str(target), "NODE_PATH": str(target / "node_modules")}
 
 
 def pin_maven(pins: list[str], adapter: Path) -> None:

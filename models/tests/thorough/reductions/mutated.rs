@@ -153,7 +153,7 @@ impl Node for Client {
                 if self.is_waiting
                     && (claim == self.claim || self.mutant == Mutant::AcceptsOldReply) =>
             {
-                let token = Some(token).filter(|_| !self.has_retried);
+                let token = (!self.has_retried).then_some(token);
                 self.finish(LockEvent::Granted { lock: LOCK, token }, fx);
             }
             _ => {}
