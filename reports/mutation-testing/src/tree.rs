@@ -122,6 +122,8 @@ impl Batch {
             if renamed == manifest {
                 return Err(TreeError::NoBinary(name.clone()));
             }
+            let default = |name: &str| format!("default-run = \"{name}\"\n");
+            let renamed = renamed.replace(&default("locklab"), &default(PROGRAM));
             self.files.insert(name.clone(), renamed);
         }
         for name in ["Cargo.toml", "Cargo.lock"] {
@@ -252,6 +254,10 @@ mod tests {
         assert_eq!(held, mutants.len());
         let copy = tempfile::tempdir().expect("a folder");
         batches[0].write(&tree(), copy.path()).expect("it can be copied");
+        let mut cargo = std::process::Command::new(env!("CARGO"));
+        cargo.args(["metadata", "--no-deps", "--offline"]).current_dir(&copy);
+        let output = cargo.output().expect("Cargo runs");
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         let planted = copy.path().join("protocols/contract/src/planted.rs");
         assert!(planted.is_file());
         assert!(
