@@ -147,20 +147,24 @@ impl<'a> SingleRun<'a> {
     /// fault is injected neither with this seed nor with others.
     #[track_caller]
     pub fn assert_promises(&self) {
-        if let Some(report) = self.failure_report() {
+        if let Some(report) = self.report(is_users(self.scenario)) {
             panic!("{report}");
         }
     }
 
-    /// Returns the message with which [`assert_promises`](Self::assert_promises) would panic.
+    /// Returns the report of a violated promise, or of a run that did not test the lock.
     pub fn failure_report(&self) -> Option<String> {
-        let (what, reasons) = self.failure()?;
+        self.report(true)
+    }
+
+    fn report(&self, must_be_tested: bool) -> Option<String> {
+        let (what, reasons) = self.failure(must_be_tested)?;
         let (name, story) = (self.lock.get().name(), self.story());
         let place = format!("{}, seed {}", self.scenario.name, self.outcome.seed);
         Some(format!("{name} {what} in {place}\n{reasons}\n\n{story}"))
     }
 
-    fn failure(&self) -> Option<(&'static str, String)> {
+    fn failure(&self, must_be_tested: bool) -> Option<(&'static str, String)> {
         let lock = self.lock.get();
         let totals = Totals::examined(lock, self.scenario, self.outcome.clone());
         let mut cells = judge(&Expectations::of(lock, self.scenario), &totals);
@@ -174,7 +178,7 @@ impl<'a> SingleRun<'a> {
         if let Some(reasons) = reasons(Judgement::Broken) {
             return Some(("violated a promised guarantee", reasons));
         }
-        if !is_users(self.scenario) {
+        if !must_be_tested {
             return None;
         }
         // A fault that waits for an event or a role may be injected with only some seeds.

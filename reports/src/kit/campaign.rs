@@ -109,10 +109,19 @@ fn unscripted(test: &Test, caller: &Caller, scenario: &Scenario) -> Verdict {
     if let Some(why) = scenario.why_not_for(&*lock) {
         return Err(Failure::untested(format!("cannot run `{name}`: {why}")));
     }
+    let mut missed = Vec::from_iter(0..scenario.faults.len());
     for seed in (0..SEEDS).map(|nth| test.seed.wrapping_add(nth)) {
-        if let Some(report) = single_run::run(&*lock, scenario, seed).failure_report() {
+        let run = single_run::run(&*lock, scenario, seed);
+        if let Some(report) = run.failure_report() {
             return Err(Failure::NotPassed { report });
         }
+        missed.retain(|fault| run.hits[*fault].injected.is_none());
+    }
+    if let Some(fault) = missed.first() {
+        return Err(Failure::untested(format!(
+            "fault {} of `{name}` was never injected",
+            fault + 1
+        )));
     }
     Ok(format!("The lock kept its promises in `{name}`, with {SEEDS} seeds."))
 }

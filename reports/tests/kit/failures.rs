@@ -130,6 +130,13 @@ fn a_scenario_without_a_script_is_held_to_promises_and_requirements() {
     std::fs::write(package.path().join("pause.toml"), scenario).unwrap();
     let text = failure("required", package.path(), &[("REQUIRE", "mutual-exclusion")]);
     assert_has(&text, &["kept its promises in `pause`", "in pause, seed 1", "mutual-exclusion"]);
+
+    // The name of a built-in scenario does not excuse a fault that is never injected.
+    let idle = scenario.replace("'pause'", "'calm'").replace("'granted'", "'granted', nth = 9999");
+    std::fs::write(package.path().join("pause.toml"), idle).unwrap();
+    let text = failure("required", package.path(), &[("REQUIRE", "mutual-exclusion")]);
+    assert_has(&text, &["was not tested", "fault 1 of `calm` was never injected"]);
+    assert!(!text.contains("kept its promises"), "{text}");
 }
 
 #[test]
