@@ -13,6 +13,14 @@ const SCENARIO: &str = "scenarios/src/scenario.rs";
 const WORKLOAD: &str = "protocols/contract/src/application/workload.rs";
 const NETWORK: &str = "sim/src/network.rs";
 
+/// The descriptions of the keys that the page of faults explains once, at its top.
+const COMMON_FAULT_KEYS: [&str; 4] = [
+    "The affected nodes.",
+    "The senders of the messages.",
+    "The receivers of the messages.",
+    "How long the fault lasts.",
+];
+
 /// A part of the reference by its name.
 ///
 /// # Panics
@@ -153,15 +161,27 @@ fn faults() -> String {
         text += &format!("## {}\n\n", group.heading());
         for kind in FaultSpec::ALL.iter().filter(|kind| kind.group == group) {
             let (file, item) = type_of(kind.name);
-            let rows = members(&file, &item).into_iter().map(|member| {
+            let (common, own): (Vec<Member>, Vec<Member>) = members(&file, &item)
+                .into_iter()
+                .partition(|member| COMMON_FAULT_KEYS.contains(&member.about.as_str()));
+            let has_own = !own.is_empty();
+            let rows = own.into_iter().map(|member| {
                 let takes = takes(&format!("fault.{}.{}", kind.name, member.name), &member);
                 [code(&member.name), member.about, takes]
             });
             let example = scenarios.iter().find_map(|text| example(text, kind.name));
             let example = example.unwrap_or_else(|| panic!("no scenario has a `{}`", kind.name));
-            let keys = table(["key", "meaning", "values"], rows);
-            let (name, about) = (kind.name, sentence(kind.about));
-            text += &format!("### `{name}`\n\n{about}\n\n{keys}\n```toml\n{example}\n```\n\n");
+            text += &format!("### `{}`\n\n{}", kind.name, sentence(kind.about));
+            if !common.is_empty() {
+                let names = Vec::from_iter(common.iter().map(|member| code(&member.name)));
+                text += &format!(" Common keys: {}.", names.join(", "));
+            }
+            text += "\n\n";
+            if has_own {
+                text += &table(["key", "meaning", "values"], rows);
+                text += "\n";
+            }
+            text += &format!("```toml\n{example}\n```\n\n");
         }
     }
     text
@@ -227,7 +247,7 @@ fn exit_codes() -> String {
     table(["exit code", "meaning"], rows.into_iter().map(|(code, means)| [code.to_string(), means]))
 }
 
-/// Returns the help of each command.
+/// Returns the usage, the purpose and the names of the options of each command.
 fn commands() -> String {
     let help = |arguments: &[&str]| {
         let mut command = command(arguments);
@@ -236,10 +256,15 @@ fn commands() -> String {
     let all = help(&["--help"]);
     let (commands, _) = all.split_once("\nOptions:").expect("the options follow the commands");
     let names = commands.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
-    let of = |name: &str| {
+    let rows = names.map(|name| {
         let text = help(&[name, "--help"]);
-        let lines: Vec<&str> = text.lines().map(str::trim_end).collect();
-        format!("## `{name}`\n\n```text\n{}\n```\n\n", lines.join("\n").trim())
-    };
-    names.map(of).collect()
+        let purpose = text.lines().next().expect("the help begins with the purpose");
+        let usage = text.lines().find_map(|line| line.strip_prefix("Usage: locklab "));
+        let usage = usage.expect("the help shows the usage").replace(" [OPTIONS]", "");
+        // A long option begins in the seventh column, after the place of a short one.
+        let words = text.lines().filter_map(|line| line.get(6..)?.split(' ').next());
+        let options = words.filter(|word| word.starts_with("--") && *word != "--help");
+        [code(&usage), purpose.to_owned(), Vec::from_iter(options.map(code)).join(", ")]
+    });
+    table(["command", "purpose", "options"], rows)
 }
