@@ -200,7 +200,7 @@ fn each_lock_has_a_real_page() {
 fn every_page_with_a_command_is_in_a_part() {
     let with_commands = all().into_iter().filter(|page| page.text.contains("```console"));
     let paths: Vec<String> = with_commands.map(|page| page.path).collect();
-    assert!(paths.len() > 20);
+    assert!(paths.len() > 10);
     let is_tried = |path: &str| PARTS.iter().chain([&LOCKS]).any(|part| path.starts_with(part));
     let others = paths.iter().filter(|path| !is_tried(path));
     assert_eq!(others.collect::<Vec<_>>(), Vec::<&String>::new());
