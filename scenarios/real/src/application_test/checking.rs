@@ -2,5 +2,6 @@
 
 pub(super) mod assertions;
 pub(super) mod catalogue;
+pub(super) mod claims;
 mod exception;
 pub(super) mod outcome;

@@ -1,7 +1,7 @@
 //! Turns the bytes of a run into operations, and operations into the steps of a program.
 
+pub(super) mod claims;
 mod focus;
-mod locks;
 mod message;
 mod operation;
 mod recorder;
@@ -13,7 +13,6 @@ mod vocabulary;
 
 pub(super) use crate::virtual_time::wire::frame::{Effect, Status};
 pub(super) use focus::Focus;
-pub(super) use locks::{Anomaly, anomalies};
 pub(super) use message::{Message, Party, Route, request_label};
 pub(super) use operation::Operation;
 pub(super) use recorder::{Recorder, Stamp};

@@ -2,8 +2,10 @@
 
 mod cause;
 mod follow_ups;
+mod leads;
 mod progress;
 mod replay;
+mod scope;
 mod tester;
 mod workload;
 

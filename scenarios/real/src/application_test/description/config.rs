@@ -71,10 +71,19 @@ pub(crate) struct AppFile {
     pub(crate) invariants: Vec<Invariant>,
     /// Prints the amount of finished work.
     pub(crate) progress: Option<Words>,
+    /// What the application's queue promises.
+    pub(crate) delivery: Option<Delivery>,
     #[serde(default, rename = "endpoint")]
     pub(crate) endpoints: Vec<Endpoint>,
     #[serde(default)]
     pub(crate) faults: Limits,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Delivery {
+    /// The job of a worker that crashes is never lost, and may therefore be done twice.
+    AtLeastOnce,
 }
 
 /// An HTTP server that records its requests.

@@ -38,12 +38,19 @@ pub(crate) enum Expected {
 pub(crate) struct Key(pub(crate) String);
 
 /// A request as the endpoint has recorded it.
-#[derive(Deserialize)]
-struct Request {
-    path: String,
+#[derive(Clone, Default, Deserialize)]
+pub(crate) struct Logged {
+    pub(crate) method: String,
+    pub(crate) path: String,
     headers: BTreeMap<String, String>,
-    body: String,
+    pub(crate) body: String,
+    /// How many later requests differ from it at most in their headers.
+    #[serde(skip)]
+    pub(crate) later_twins: usize,
 }
+
+/// Requests by the value of their key, in order.
+pub(crate) type Groups = BTreeMap<String, Vec<Logged>>;
 
 impl TryFrom<toml::Table> for AtLeastOnce {
     type Error = String;
@@ -71,7 +78,7 @@ impl TryFrom<String> for Key {
 }
 
 impl Key {
-    fn of(&self, Request { path, headers, body }: &Request) -> Option<String> {
+    fn of(&self, Logged { path, headers, body, .. }: &Logged) -> Option<String> {
         let field = |form: &str, name: &str| {
             form_urlencoded::parse(form.as_bytes())
                 .find(|(own, _)| own == name)
@@ -102,17 +109,21 @@ pub(crate) enum LogError {
 }
 
 impl Requests {
-    /// How often each value of the key occurs in the endpoint's log.
-    pub(crate) fn count(&self, log: &str) -> Result<BTreeMap<String, usize>, LogError> {
+    /// Reads the endpoint's log.
+    pub(crate) fn group(&self, log: &str) -> Result<Groups, LogError> {
         let Self { endpoint, key, path } = self;
-        let log: Vec<Request> = serde_json::from_str(log)
+        let mut log: Vec<Logged> = serde_json::from_str(log)
             .map_err(|why| LogError::Log { endpoint: endpoint.clone(), why })?;
-        let mut counts = BTreeMap::new();
-        for request in log.iter().filter(|request| request.path.starts_with(path)) {
-            let lacks = || LogError::NoKey { path: request.path.clone(), key: key.0.clone() };
-            *counts.entry(key.of(request).ok_or_else(lacks)?).or_default() += 1;
+        let (mut twins, mut groups) = (BTreeMap::<_, usize>::new(), Groups::new());
+        for it in log.iter_mut().rev() {
+            let count = twins.entry((&it.method, &it.path, &it.body)).or_default();
+            it.later_twins = std::mem::replace(count, *count + 1);
         }
-        Ok(counts)
+        for request in log.into_iter().filter(|request| request.path.starts_with(path)) {
+            let lacks = || LogError::NoKey { path: request.path.clone(), key: key.0.clone() };
+            groups.entry(key.of(&request).ok_or_else(lacks)?).or_default().push(request);
+        }
+        Ok(groups)
     }
 }
 
@@ -124,10 +135,11 @@ mod tests {
     fn a_key_names_any_part_of_a_request() {
         let value = |key: &str, body: &str| {
             let headers = BTreeMap::from([("x-id".to_owned(), "h".to_owned())]);
-            Key(key.to_owned()).of(&Request {
+            Key(key.to_owned()).of(&Logged {
                 path: "/a?id=q".to_owned(),
                 headers,
                 body: body.to_owned(),
+                ..Logged::default()
             })
         };
         assert_eq!(value("body.order.id", r#"{"order": {"id": 7}}"#).unwrap(), "7");

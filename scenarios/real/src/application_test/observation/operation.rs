@@ -1,7 +1,7 @@
 //! A request with its reply, however many writes each took.
 
 use super::message::{Message, Party, Route};
-use crate::virtual_time::wire::frame::{Effect, Status};
+use crate::virtual_time::wire::frame::{Effect, Fields, Status};
 use crate::virtual_time::wire::request::{Access, EmptyReply, Request};
 use locklab_contract::time::Time;
 use std::sync::Arc;
@@ -15,6 +15,8 @@ pub(crate) struct Operation {
     /// The write that completes the reply.
     pub(crate) answered: Option<Arc<Message>>,
     pub(crate) status: Option<Status>,
+    /// The values of its reply, if that can hand out a job.
+    pub(crate) fields: Fields,
     /// That of the request, unless the reply shows that it has changed nothing. A commit has the effect
     /// of its transaction.
     pub(crate) effect: Effect,
@@ -57,6 +59,11 @@ impl Operation {
             || self.request.empty_reply != EmptyReply::Changed;
         self.status == Some(Status::Failed)
             || self.status == Some(Status::Empty) && is_refusal && !self.request.is_commit
+    }
+
+    /// Whether it has won something for which clients compete, such as a lock or a job.
+    pub(crate) fn is_grant(&self) -> bool {
+        self.request.is_claim && !self.is_denied()
     }
 
     /// The label of its request, if it has changed something. That of a reply can depend on the data.

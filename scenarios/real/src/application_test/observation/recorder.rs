@@ -2,8 +2,8 @@
 
 use super::message::{Message, Route, reply_label, request_label};
 use super::operation::Operation;
-use crate::virtual_time::wire::frame::{Effect, Frame, Status};
-use crate::virtual_time::wire::request::{Prepared, Request};
+use crate::virtual_time::wire::frame::{Effect, Fields, Frame, Status};
+use crate::virtual_time::wire::request::{EmptyReply, Prepared, Request};
 use crate::virtual_time::wire::{self, Decoder, OPAQUE, Scripts, Sender};
 use locklab_contract::time::Time;
 use locklab_virtual_time::ConnectionId;
@@ -141,6 +141,7 @@ impl Recorder {
             asked: None,
             answered: None,
             status: None,
+            fields: Fields::default(),
             transaction: None,
             is_uncommitted: false,
             commits: Vec::new(),
@@ -161,8 +162,14 @@ impl Recorder {
         stamp: Stamp,
     ) -> Option<usize> {
         let (channel, call) = match frame {
-            Frame::Reply { channel, status, is_in_transaction } => {
-                return self.conclude(connection, channel, status, is_in_transaction);
+            Frame::Reply { channel, status, is_in_transaction, fields } => {
+                let index = self.conclude(connection, channel, status, is_in_transaction)?;
+                let operation = &mut self.operations[index];
+                let request = &operation.request;
+                if request.is_claim || request.empty_reply == EmptyReply::Unknown {
+                    operation.fields = fields;
+                }
+                return Some(index);
             }
             Frame::Request { channel, call } => (Some(channel), call),
             Frame::Notice(call) => (None, call),

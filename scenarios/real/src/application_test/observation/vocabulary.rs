@@ -1,7 +1,8 @@
 //! Learns which parts of the requests are data. The rest identifies a *step*, a place in the program.
 //!
 //! Numbers and generated ids are data. Any other part of a key is a name if a worker comes back to it,
-//! and data if it changes from job to job. A value is a name only if it is one of a few states.
+//! and data if it changes from job to job. A value is a name only if it is one of a few states,
+//! or the word with which a client selects a function of its script.
 
 use super::operation::Operation;
 use crate::secrets;
@@ -27,6 +28,8 @@ const MAX_NAMES: usize = 24;
 /// A word of this length among generated ids is one that happens to have no digit.
 const ID_LENGTH: usize = 12;
 
+const SELECTOR_LENGTH: usize = 32;
+
 /// A kind of operation of one command of the application.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Step {
@@ -46,6 +49,8 @@ enum Word<'a> {
     /// A part of a resource, with the separator after it.
     Part(&'a str),
     Value(&'a str),
+    /// An argument of a script that is spelt like the name of a function.
+    Selector(&'a str),
 }
 
 /// The words that have followed one sequence of words.
@@ -58,12 +63,12 @@ struct Node {
 }
 
 /// What all requests of a step have in common before anything is learnt.
-type Form = (usize, usize, String, String);
+pub(super) type Form = (usize, usize, String, String);
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Vocabulary(BTreeMap<Form, Node>);
 
-fn form(Operation { route, request, .. }: &Operation) -> Form {
+pub(super) fn form(Operation { route, request, .. }: &Operation) -> Form {
     (route.role, route.service, request.verb.clone(), request.program.clone())
 }
 
@@ -92,13 +97,21 @@ fn words(request: &Request) -> (Vec<Word<'_>>, usize) {
     let keys = request.accesses.iter().filter(|_| !request.is_on_tables);
     let parts = keys.map(|it| it.name.split_inclusive(SEPARATORS).map(Word::Part));
     let first = parts.clone().next().map_or(0, Iterator::count).min(MAX_PARTS);
-    let values = request.values.iter().take(MAX_VALUES).map(|it| Word::Value(it));
+    let is_script = !request.is_on_tables && !request.program.is_empty();
+    let is_selector = |value: &str| {
+        is_script
+            && (2..=SELECTOR_LENGTH).contains(&value.len())
+            && value.bytes().all(|it| it.is_ascii_alphabetic() || b"._-".contains(&it))
+    };
+    let values = request.values.iter().take(MAX_VALUES);
+    let values =
+        values.map(|it| if is_selector(it) { Word::Selector(it) } else { Word::Value(it) });
     (parts.flatten().take(MAX_PARTS).chain(values).collect(), first)
 }
 
 impl<'a> Word<'a> {
     fn text(self) -> &'a str {
-        let (Self::Part(text) | Self::Value(text)) = self;
+        let (Self::Part(text) | Self::Value(text) | Self::Selector(text)) = self;
         text
     }
 }
@@ -130,9 +143,10 @@ impl Node {
         );
         let are_jobs = passing.len() > MAX_NAMES
             || passing.iter().filter(|it| shared.contains(*it)).count() >= MIN_JOBS;
-        let count = plain.len();
+        let (count, has_recurring) = (plain.len(), passing.len() < plain.len() && !are_jobs);
         plain.retain(|text, (word, comes_back)| match word {
             Word::Value(_) => numbered == 0 && distinct <= MAX_STATES,
+            Word::Selector(_) => numbered == 0 && (distinct <= MAX_STATES || has_recurring),
             Word::Part(_) => {
                 *comes_back || !are_jobs && (numbered < MIN_JOBS || text.len() < ID_LENGTH)
             }
@@ -158,7 +172,9 @@ impl Node {
         let has_data = node.is_some_and(|it| it.data.is_some());
         is_numbered(word.text())
             || match word {
-                Word::Value(_) => has_data || node.is_none_or(|it| it.names.is_empty()),
+                Word::Value(_) | Word::Selector(_) => {
+                    has_data || node.is_none_or(|it| it.names.is_empty())
+                }
                 Word::Part(text) => {
                     node.is_some_and(|it| it.has_plain_data) || has_data && text.len() >= ID_LENGTH
                 }
@@ -191,10 +207,15 @@ impl Vocabulary {
     pub(crate) fn step(&self, operation: &Operation) -> Step {
         let Operation { route, request, effect, status, commits, .. } = operation;
         let (mut node, mut parts) = (self.0.get(&form(operation)), Vec::new());
-        let (words, first) = words(request);
+        let ((words, first), mut function) = (words(request), None);
         for word in words {
             let known = node.and_then(|it| it.names.get(word.text()));
             let is_data = known.is_none() && Node::is_data(node, word);
+            if let (Word::Selector(text), false) = (word, is_data)
+                && node.is_some_and(|it| it.names.len() > 1)
+            {
+                function.get_or_insert_with(|| format!(" {text}"));
+            }
             node = if is_data { node.and_then(|it| it.data.as_deref()) } else { known };
             parts.push(if is_data {
                 blank(if let Word::Part(text) = word { text } else { "" })
@@ -220,7 +241,8 @@ impl Vocabulary {
         } else {
             format!(" ({:04x})", subject.digest)
         };
-        let name = format!("{} {target}", request.verb).trim().to_owned() + &hash;
+        let name = format!("{} {target}", request.verb).trim().to_owned();
+        let name = name + &function.unwrap_or_default() + &hash;
         let status = status
             .filter(|_| request.empty_reply == EmptyReply::Unknown && *effect == Effect::Change);
         let details = details.join(" ") + &subject.program;
@@ -239,5 +261,10 @@ impl Step {
     /// The same request, whatever its reply.
     pub(crate) fn request(self) -> Self {
         Self { effect: Effect::Change, status: None, ..self }
+    }
+
+    /// The same request, whatever its reply and its states.
+    pub(super) fn outline(self) -> Self {
+        Self { details: String::new(), ..self.request() }
     }
 }

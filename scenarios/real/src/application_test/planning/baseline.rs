@@ -6,6 +6,7 @@ use crate::application_test::description::application::failure;
 use crate::application_test::description::config::PROGRESS;
 use crate::application_test::description::ticks::ticks;
 use crate::application_test::observation::Step;
+use crate::application_test::observation::claims::Kind;
 use crate::application_test::running::{Case, History, Mode, Run, Runner};
 use locklab_driver::RealError;
 use std::collections::BTreeSet;
@@ -64,8 +65,9 @@ pub(crate) fn diagnose(
     if let Some((_, why)) = history.violation(PROGRESS) {
         return Ok(Some(format!("even without faults, {why}")));
     }
-    if history.verdicts.is_empty() && survey.history.verdicts.is_empty() {
-        let why = "it has nothing to check; add an `[[invariant]]` with a `name` and a `command`";
+    let has_locks = !survey.norm.subjects(Kind::TwoHolders).is_empty();
+    if history.verdicts.is_empty() && survey.history.verdicts.is_empty() && !has_locks {
+        let why = "it has nothing to check, and its traffic shows no lock or job; add an `[[invariant]]` with a `name` and a `command`";
         return Err(failure("test the application", why.to_owned()));
     }
     for name in application.file.invariants.iter().map(|it| &it.name) {

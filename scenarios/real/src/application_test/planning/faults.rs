@@ -1,6 +1,6 @@
 //! The faults that can be injected, and the messages that they can hit.
 
-use super::points::Point;
+use super::points::{Point, Trace};
 use super::standard::Standard;
 use super::survey::Survey;
 use crate::application_test::description::application::Application;
@@ -113,9 +113,10 @@ pub(super) fn is_distinct(application: &Application, history: &History, fault: &
 pub(super) fn targets(
     survey: &Survey,
     history: &History,
+    trace: &Trace<'_>,
     after: Time,
 ) -> Vec<(usize, Step, Target)> {
-    let (trace, mut all) = (survey.trace(history), Vec::new());
+    let mut all = Vec::new();
     let (mut seen, mut previous, mut taken) = (BTreeSet::new(), BTreeMap::new(), BTreeMap::new());
     // The last operation of a step has no successor that could repair its work.
     let last = BTreeMap::from_iter(
@@ -153,7 +154,8 @@ pub(super) fn targets(
 /// Each fault at each message, in order of promise.
 pub(super) fn all_faults(application: &Application, survey: &Survey) -> Vec<Fault> {
     let (mut ranked, mut seen) = (Vec::new(), BTreeSet::new());
-    let targets = targets(survey, &survey.history, survey.history.start);
+    let targets =
+        targets(survey, &survey.history, &survey.trace(&survey.history), survey.history.start);
     for (number, (is_request, action)) in FAULTS.into_iter().enumerate() {
         let sizes = if action.size() == 1 { survey.sizes.clone() } else { vec![action.size()] };
         for (size_rank, size) in sizes.into_iter().enumerate() {

@@ -47,7 +47,7 @@ pub(super) struct Point<'a> {
 }
 
 /// The operations of a run, with their steps.
-pub(super) struct Trace<'a> {
+pub(crate) struct Trace<'a> {
     pub(super) operations: &'a [Operation],
     pub(super) steps: Vec<Step>,
     focus: &'a Focus,
@@ -93,7 +93,7 @@ impl<'a> Trace<'a> {
         }
         let leads_in =
             |it: &&Operation| lead_ins.get(&it.route.worker).is_some_and(|own| it.at >= own.1);
-        let is_central = |it: &Operation| is_work(it) || it.request.is_claim && !it.is_denied();
+        let is_central = |it: &Operation| is_work(it) || it.is_grant();
         let central = resources(self.operations.iter().filter(|it| is_central(it)));
         let in_jobs = jobs::operations(self.operations, &self.steps, self.focus);
         let job_steps = BTreeSet::from_iter(in_jobs.into_iter().map(|it| &self.steps[it]));

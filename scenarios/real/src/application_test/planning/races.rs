@@ -4,10 +4,12 @@
 //! wait least is chosen, so the delay is as ordinary as the workload allows.
 
 mod attempts;
+mod contested;
 mod each_rival;
 mod lock_order;
 
 pub(super) use attempts::{repetitions, retries};
+pub(super) use contested::contested;
 
 use super::faults::Target;
 use super::points::{Phase, Trace};
@@ -98,13 +100,8 @@ impl<'a> Finder<'a> {
     /// A change with what it relies on: the rest of its transaction so far, or else the last read before it.
     fn context(&self, held: usize) -> Vec<usize> {
         let (operations, own) = (self.trace.operations, &self.trace.operations[held]);
-        let earlier = || {
-            self.connections[&own.route.connection]
-                .iter()
-                .rev()
-                .copied()
-                .skip_while(|it| *it >= held)
-        };
+        let all = &self.connections[&own.route.connection];
+        let earlier = || all[..all.partition_point(|it| *it < held)].iter().rev().copied();
         let mut context = vec![held];
         context.extend(earlier().take_while(|it| {
             own.transaction.is_some() && operations[*it].transaction == own.transaction
@@ -249,10 +246,8 @@ fn candidates<'a>(
     let (trace, mut occurrences) = (finder.trace, BTreeMap::<_, Vec<_>>::new());
     let phases = trace.phases();
     let mut begun = BTreeSet::new();
-    for (index, (it, step)) in trace
-        .iter()
-        .enumerate()
-        .filter(|(_, it)| it.0.is_visible() || it.0.request.is_claim && !it.0.is_denied())
+    for (index, (it, step)) in
+        trace.iter().enumerate().filter(|(_, it)| it.0.is_visible() || it.0.is_grant())
     {
         // The first lock of a transaction is worth holding back only after a read, which then goes stale.
         let is_first = it.is_uncommitted && begun.insert(it.transaction);

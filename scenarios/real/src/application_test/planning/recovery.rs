@@ -1,20 +1,18 @@
 //! Adds a further fault to a standard case, where its run has gone beyond all earlier ones.
 //!
-//! A run can be the first to reach a point, to reconnect, to depend on a worker's copy, to have two
-//! holders of a lock, or to fail a check for a while.
+//! A run can be the first to reach a point, to reconnect, or to fail a check for a while.
 
 use super::faults::Target;
 use super::points::{Key, Trace, one_per_transaction};
 use super::survey::Survey;
 use super::{races, takeover};
 use crate::application_test::description::application::Application;
-use crate::application_test::description::ticks::{SECOND, Ticks, duration};
-use crate::application_test::observation::{Anomaly, Effect, Step};
+use crate::application_test::description::ticks::{SECOND, Ticks};
+use crate::application_test::observation::{Effect, Step};
 use crate::application_test::running::{Case, Fault, History, MAX_FAULTS, QUICK_RESTART, Run};
 use crate::campaign::fault::{Action, Server};
 use locklab_contract::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 /// How many of the requests with which the workers reconnect get the same fault again.
 const RECONNECTION_POINTS: usize = 3;
@@ -32,14 +30,8 @@ pub(crate) struct Recovery {
     usual: BTreeSet<Step>,
     /// The other steps that have been given races, each with whether a standard case has shown it.
     raced: BTreeMap<Step, bool>,
-    /// The requests that a worker and all its copies keep sending without faults, each with its longest interval.
-    regular: BTreeMap<(usize, Step), Duration>,
-    /// The faults that a copy has been given: their number in their case, their kind, whether they wait
-    /// for the clock, and the request that had stopped.
-    passed_on: BTreeSet<(usize, &'static str, bool, Step)>,
     /// The time and the delay of each race that has been tried again.
     retried: BTreeSet<(u64, Action)>,
-    has_raced_holders: bool,
     has_repeated_race: bool,
 }
 
@@ -56,33 +48,20 @@ pub(crate) struct Sequels {
     pub(crate) takeover: Option<Case>,
 }
 
-fn request_times(trace: &Trace<'_>) -> BTreeMap<(usize, Step), Vec<Time>> {
-    let mut times = BTreeMap::<_, Vec<_>>::new();
-    for (operation, step) in trace.iter().filter(|it| it.0.asked.is_some()) {
-        times
-            .entry((operation.route.worker, step.clone().request()))
-            .or_default()
-            .push(operation.at);
-    }
-    times
-}
-
-/// The other workers that start with the command of this one.
-fn copies(application: &Application, of: usize) -> impl Iterator<Item = usize> {
-    let workers = &application.workers;
-    (0..application.initial_workers).filter(move |it| *it != of && workers[*it].1 == workers[of].1)
-}
-
-fn precedes_checks(history: &History, time: Time) -> bool {
+pub(super) fn precedes_checks(history: &History, time: Time) -> bool {
     history.checked_from.is_none_or(|from| time < from)
 }
 
-fn is_allowed(application: &Application, case: &Case) -> bool {
+pub(super) fn is_allowed(application: &Application, case: &Case) -> bool {
     case.faults.len() <= MAX_FAULTS && case.is_tolerated(application)
 }
 
 /// The case of a run with one more fault. That must find its message again if checks have shifted it.
-fn with_fault(application: &Application, Run { case, history, .. }: &Run, fault: Fault) -> Case {
+pub(super) fn with_fault(
+    application: &Application,
+    Run { case, history, .. }: &Run,
+    fault: Fault,
+) -> Case {
     let follows_check = case.faults.is_empty()
         || application.file.progress.is_some() && fault.start() > history.healed;
     let faults = case.faults.iter().cloned().chain([fault]).collect();
@@ -90,17 +69,7 @@ fn with_fault(application: &Application, Run { case, history, .. }: &Run, fault:
 }
 
 impl Recovery {
-    pub(crate) fn new(application: &Application, survey: &Survey) -> Self {
-        let regular =
-            request_times(&survey.trace(&survey.history)).into_iter().filter_map(|(key, times)| {
-                let interval = times.windows(2).map(|pair| pair[1].since(pair[0])).max()?;
-                (*times.last()? + interval * 2 >= survey.history.end).then_some((key, interval))
-            });
-        let of_some = BTreeMap::from_iter(regular);
-        let mut regular = of_some.clone();
-        regular.retain(|(worker, step), _| {
-            copies(application, *worker).all(|copy| of_some.contains_key(&(copy, step.clone())))
-        });
+    pub(crate) fn new(survey: &Survey) -> Self {
         let known = survey
             .histories()
             .flat_map(|it| survey.trace(it).points(Time::ZERO))
@@ -110,10 +79,7 @@ impl Recovery {
             known,
             usual: survey.histories().flat_map(|it| survey.trace(it).steps).collect(),
             raced: BTreeMap::new(),
-            regular,
-            passed_on: BTreeSet::new(),
             retried: BTreeSet::new(),
-            has_raced_holders: false,
             has_repeated_race: false,
         }
     }
@@ -123,24 +89,14 @@ impl Recovery {
         application: &Application,
         survey: &Survey,
         run: &Run,
-        anomalies: &[Anomaly],
+        trace: &Trace<'_>,
     ) -> Sequels {
         let Some(last) = run.case.faults.last() else { return Sequels::default() };
-        let trace = survey.trace(&run.history);
         let extended =
             |more: Vec<Fault>| run.case.with_faults([run.case.faults.clone(), more].concat());
         let aimed = |fault: Fault| with_fault(application, run, fault);
-        let mut essential =
-            Vec::from_iter(reconnections(application, run, &trace).into_iter().map(extended));
-        essential.extend(self.for_rescuer(application, run, &trace).map(|it| extended(vec![it])));
-        if let Some(Anomaly::TwoHolders(_, second)) = anomalies.first()
-            && !std::mem::replace(&mut self.has_raced_holders, true)
-        {
-            let after = trace.operations[*second].end().max(last.end());
-            let races = races::faults(application, &trace, after, &|_| true).nearest;
-            let aims_from = Some(run.case.faults.len());
-            essential.extend(races.into_iter().map(|it| Case { aims_from, ..aimed(it) }));
-        }
+        let essential =
+            Vec::from_iter(reconnections(application, run, trace).into_iter().map(extended));
         let mut races = Vec::new();
         // Later work may have overwritten the damage. That is luck, which another occurrence may not have.
         if run.case.checks_early
@@ -176,7 +132,7 @@ impl Recovery {
             [pause @ Fault { action: Action::Pause(size), after_clock_reads: 0, .. }]
                 if *size >= survey.sizes[0].min(pause.limit(application).unwrap_or_default()) =>
             {
-                takeover::shortened(survey, &self.usual, &trace, pause)
+                takeover::shortened(survey, &self.usual, trace, pause)
             }
             _ => None,
         };
@@ -197,12 +153,11 @@ impl Recovery {
     pub(crate) fn races_at_new_steps(
         &mut self,
         application: &Application,
-        survey: &Survey,
         run: &Run,
+        trace: &Trace<'_>,
         is_standard: bool,
     ) -> Vec<Case> {
         let after = run.case.faults.last().map_or(run.history.start, |it| Time(it.sent_ns + 2));
-        let trace = survey.trace(&run.history);
         let in_time = trace.iter().filter(|(it, _)| {
             it.effect != Effect::Chatter && it.at > after && precedes_checks(&run.history, it.end())
         });
@@ -214,45 +169,13 @@ impl Recovery {
             return Vec::new();
         }
         self.raced.extend(new.iter().map(|it| ((*it).clone(), is_standard)));
-        let races = races::faults(application, &trace, after, &|it| new.contains(it));
+        let races = races::faults(application, trace, after, &|it| new.contains(it));
         let faults = races.nearest.into_iter().chain(races.further).chain(races.others);
         let faults = faults.filter(|it| precedes_checks(&run.history, it.start()));
         faults
             .map(|it| with_fault(application, run, it))
             .filter(|it| is_allowed(application, it))
             .collect()
-    }
-
-    /// If a worker runs on but has stopped a regular request, a copy hides that from the checks. That copy
-    /// then gets the last fault too.
-    fn for_rescuer(
-        &mut self,
-        application: &Application,
-        Run { case, history, .. }: &Run,
-        trace: &Trace<'_>,
-    ) -> Option<Fault> {
-        let (last, times) = (case.faults.last()?, request_times(trace));
-        let has_stopped = |request: &(usize, Step)| {
-            let sent = times.get(request).and_then(|it| it.last()).copied().unwrap_or_default();
-            history.end.since(sent.max(history.healed))
-                > self.regular[request] * 5 / 4 + duration(SECOND)
-        };
-        let mut running =
-            self.regular.keys().filter(|(worker, _)| history.workers[*worker].is_running());
-        let (message, step) = running.find_map(|request @ (worker, step)| {
-            let mut copies = copies(application, *worker).filter(|_| has_stopped(request));
-            let rescuer = copies.find(|copy| !has_stopped(&(*copy, step.clone())))?;
-            let mut later = history
-                .messages()
-                .filter(|it| it.sent > history.healed && precedes_checks(history, it.sent));
-            let alike = later.find(|it| {
-                (it.route.worker, it.is_request, &it.label)
-                    == (rescuer, last.is_request, &last.message)
-            });
-            Some((alike?, step.clone()))
-        })?;
-        let key = (case.faults.len(), last.action.kind(), last.after_clock_reads > 0, step);
-        self.passed_on.insert(key).then(|| last.moved_to(message))
     }
 }
 

@@ -1,6 +1,7 @@
 //! The random search, which adds faults to earlier runs.
 
 use super::faults::{FAULTS, Target, targets};
+use super::points::Trace;
 use super::survey::Survey;
 use crate::application_test::description::application::Application;
 use crate::application_test::description::ticks::MAX_SIZE;
@@ -27,8 +28,10 @@ impl Search {
         let usual = survey.histories().flat_map(|it| survey.trace(it).steps).collect();
         let mut search =
             Self { rng: SimRng::new(seed, &("application", shard)), parents: Vec::new(), usual };
-        search.observe(survey, &survey.base, &survey.history);
-        survey.start_up.iter().for_each(|(case, history)| search.observe(survey, case, history));
+        let cold = survey.start_up.iter().map(|it| (&it.0, &it.1));
+        for (case, history) in [(&survey.base, &survey.history)].into_iter().chain(cold) {
+            search.observe(survey, case, history, &survey.trace(history));
+        }
         search
     }
 
@@ -36,9 +39,15 @@ impl Search {
         all.get(rng.below(all.len().max(1) as u64) as usize)
     }
 
-    pub(crate) fn observe(&mut self, survey: &Survey, case: &Case, history: &History) {
+    pub(crate) fn observe(
+        &mut self,
+        survey: &Survey,
+        case: &Case,
+        history: &History,
+        trace: &Trace<'_>,
+    ) {
         let after = case.faults.last().map_or(history.start, |it| Time(it.sent_ns + 2));
-        let all = targets(survey, history, after)
+        let all = targets(survey, history, trace, after)
             .into_iter()
             .map(|(_, step, it)| (it, !self.usual.contains(&step)));
         let parent = (

@@ -4,7 +4,7 @@ use super::faults::{Place, all_faults, is_distinct, place};
 use super::points::{Phase, Point, Trace, one_per_transaction, repeats_crash, transaction_ends};
 use super::survey::Survey;
 use super::tier::{Planned, Tier};
-use super::{all_copies, backlog, long, order, races, rejections, waits};
+use super::{all_copies, backlog, long, order, races, rejections, slow, waits};
 use crate::application_test::description::application::Application;
 use crate::application_test::observation::{Effect, Party};
 use crate::application_test::running::{Case, Fault, QUICK_RESTART, Site};
@@ -74,6 +74,8 @@ impl Standard {
         planner.at_steps(Tier::Resets, base, &work, Action::Reset);
         planner.at_steps(Tier::Pauses, base, &work, pause);
         planner.add(Tier::LateStarts, base, waits::late_starts(application, survey));
+        planner.add(Tier::SlowReplies, base, slow::jobs(application, survey, &work));
+        planner.add(Tier::SlowReplies, base, slow::replies(application, &trace, &work));
         planner.add(Tier::Others, base, rejections::faults(application, &points));
         planner.others(&work, &points);
         let sites = planner

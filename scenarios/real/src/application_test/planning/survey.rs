@@ -4,12 +4,14 @@ use super::points::{Phase, Trace};
 use crate::application_test::checking::outcome::Verdict;
 use crate::application_test::description::application::Application;
 use crate::application_test::description::ticks::{SECOND, duration, ticks};
+use crate::application_test::observation::claims::Norm;
 use crate::application_test::observation::{Effect, Focus, Operation, Party, Step, Vocabulary};
 use crate::application_test::running::{Case, Fault, History, LONG_PERIOD, Mode, Runner};
 use crate::campaign::fault::Ticks;
 use locklab_contract::time::Time;
 use locklab_driver::RealError;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// A survey covers a job that runs every minute.
@@ -55,6 +57,7 @@ pub(crate) struct Survey {
     pub(crate) has_ended: bool,
     pub(crate) focus: Focus,
     pub(super) vocabulary: Vocabulary,
+    pub(crate) norm: Arc<Norm>,
     /// Those of its points.
     pub(super) steps: BTreeSet<Step>,
 }
@@ -67,11 +70,11 @@ pub(super) fn changes(history: &History) -> impl DoubleEndedIterator<Item = &Ope
         .filter(|it| it.effect == Effect::Change && it.conclusion().is_some())
 }
 
-/// The labels of the successful changes that have kept their pace until the end.
-fn recurring(history: &History) -> Vec<String> {
+/// The labels of the work that has kept its pace until the end. A run waits for it, and not for heartbeats.
+fn recurring(history: &History, focus: &Focus) -> Vec<String> {
     let mut times: BTreeMap<&String, Vec<Time>> = BTreeMap::new();
-    let successes =
-        history.operations().iter().filter_map(|it| Some((it.success_label()?, it.end())));
+    let work = history.operations().iter().filter(|it| focus.covers(it));
+    let successes = work.filter_map(|it| Some((it.success_label()?, it.end())));
     successes.for_each(|(label, at)| times.entry(label).or_default().push(at));
     times.retain(|_, times| {
         times.sort();
@@ -141,7 +144,7 @@ fn leases(history: &History) -> Vec<Ticks> {
 
 /// The leases of the claims that were granted, however rare they are.
 fn claims(history: &History) -> impl Iterator<Item = Ticks> {
-    let grants = changes(history).filter(|it| it.request.is_claim && !it.is_denied());
+    let grants = changes(history).filter(|it| it.is_grant());
     grants.flat_map(|it| &it.request.leases).map(|it| ticks(*it)).filter(|it| *it <= LONGEST_CLAIM)
 }
 
@@ -162,7 +165,14 @@ fn sizes(leases: &[Ticks], pace: Ticks) -> Vec<Ticks> {
 }
 
 impl Survey {
+    /// The runner follows claims from then on.
     pub(crate) fn take(runner: &mut Runner<'_>, seed: u64) -> Result<Self, RealError> {
+        let survey = Self::observe(runner, seed)?;
+        runner.norm = Some(Arc::clone(&survey.norm));
+        Ok(survey)
+    }
+
+    fn observe(runner: &mut Runner<'_>, seed: u64) -> Result<Self, RealError> {
         let (application, file) = (runner.application, &runner.application.file);
         let end = Time::ZERO
             + file.warm_up.unwrap_or_default()
@@ -260,13 +270,21 @@ impl Survey {
             settle_ms: ticks(duration(lease.unwrap_or(ASSUMED_LEASE) + period + pace))
                 .max(MIN_SETTLE),
             recovery_ms: ticks(file.recovery.unwrap_or(recovery)),
-            recurring: recurring(&history),
+            recurring: recurring(&history, &focus),
+            checks_claims: file.invariants.is_empty()
+                && file.progress.is_none()
+                && history.verdicts.is_empty(),
             ..case
         };
         let vocabulary = Vocabulary::learn(history.operations());
         let points = Trace::new(history.operations(), &vocabulary, &focus).points(Time::ZERO);
         let steps = points.into_iter().map(|it| it.key.step).collect();
+        let roles = Vec::from_iter(
+            application.workers[..application.initial_workers].iter().map(|it| it.1),
+        );
+        let norm = Norm::learn(history.operations(), history.end, &roles, &vocabulary, &focus);
         Self {
+            norm: Arc::new(norm),
             history,
             base,
             sizes: sizes(&leases, pace),
@@ -278,7 +296,7 @@ impl Survey {
         }
     }
 
-    pub(super) fn trace<'a>(&'a self, history: &'a History) -> Trace<'a> {
+    pub(crate) fn trace<'a>(&'a self, history: &'a History) -> Trace<'a> {
         Trace::new(history.operations(), &self.vocabulary, &self.focus)
     }
 

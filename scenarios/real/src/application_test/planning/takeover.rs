@@ -4,14 +4,10 @@
 use super::points::Trace;
 use super::survey::Survey;
 use crate::application_test::description::ticks::ticks;
-use crate::application_test::observation::{Operation, Party, Step};
+use crate::application_test::observation::{Party, Step};
 use crate::application_test::running::Fault;
 use crate::campaign::fault::Action;
 use std::collections::BTreeSet;
-
-fn is_grant(operation: &Operation) -> bool {
-    operation.request.is_claim && !operation.is_denied()
-}
 
 /// The shorter form of a pause, if another worker has taken over during it. `usual` has the steps of the
 /// runs without faults.
@@ -33,7 +29,7 @@ pub(super) fn shortened(
         (pause.start()..pause.end()).contains(&it.end())
             && it.route.worker != pause.worker
             && !it.route.is_reliable
-            && (it.is_visible() || is_grant(it))
+            && (it.is_visible() || it.is_grant())
     });
     let during = Vec::from_iter(during);
     let runs_recovery = during.iter().position(|it| !usual.contains(it.1));
@@ -47,7 +43,7 @@ pub(super) fn shortened(
     });
     let takeover = runs_recovery.into_iter().chain(gets_lease).min().or(leaves_standby)?;
     // Recovery code often only frees the job, and the next grant begins it.
-    let begin = during[takeover..].iter().find(|it| is_grant(it.0)).unwrap_or(&during[takeover]);
+    let begin = during[takeover..].iter().find(|it| it.0.is_grant()).unwrap_or(&during[takeover]);
     let size = ticks(begin.0.end().since(pause.start())) + 1;
     (size < pause.action.size()).then(|| Fault { action: Action::Pause(size), ..pause.clone() })
 }

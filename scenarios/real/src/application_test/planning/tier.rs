@@ -4,11 +4,14 @@ use crate::application_test::running::Case;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Tier {
+    /// What a sign in the traffic of an earlier run suggests.
+    Leads,
     Crashes,
     Races,
     Resets,
     Pauses,
     LateStarts,
+    SlowReplies,
     /// Crashes that leave the same data as another, stops, faults of servers and endpoints, and one fault of each further kind.
     Others,
     StartUp,
@@ -22,11 +25,13 @@ pub(crate) enum Tier {
 impl Tier {
     pub(crate) fn name(self) -> &'static str {
         match self {
+            Self::Leads => "leads",
             Self::Crashes => "crashes",
             Self::Races => "races",
             Self::Resets => "resets",
             Self::Pauses => "pauses",
             Self::LateStarts => "late starts",
+            Self::SlowReplies => "slow replies",
             Self::Others => "other faults",
             Self::StartUp => "start-up",
             Self::Heartbeats => "heartbeats",

@@ -27,6 +27,9 @@ pub struct ApplicationArtifact {
     /// The step in its signature.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) step: Option<String>,
+    /// Whether its story needs the signs of its run, and therefore a survey.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) follows_sign: bool,
     /// The name and the output of each worker, if a worker has failed.
     #[serde(skip)]
     logs: Option<Vec<(String, String)>>,
@@ -66,6 +69,7 @@ impl ApplicationArtifact {
             hash: hash(run),
             case: run.case.clone(),
             step: run.case.step().map(str::to_owned),
+            follows_sign: run.explanation(check).is_some(),
             logs,
             trace,
             overrides,

@@ -8,6 +8,7 @@ use crate::application_test::checking::outcome::Verdict;
 use crate::application_test::description::application::{Application, failure};
 use crate::application_test::description::context::Overrides;
 use crate::application_test::observation::request_label;
+use crate::application_test::planning::Survey;
 use crate::application_test::running::{Case, Fault, Runner};
 use crate::campaign::case_file::{
     CaseFileError, Scale, Table, duration, read_action, table, tables, write_action, write_table,
@@ -183,6 +184,12 @@ impl ApplicationScenario {
             self.case(application).map_err(|why| invalid(why.to_string()))?,
             Runner::new(application),
         );
+        let mut asked = asked;
+        let file = &application.file;
+        asked.checks_claims |= file.invariants.is_empty() && file.progress.is_none();
+        if asked.checks_claims {
+            Survey::take(&mut runner, asked.seed)?;
+        }
         let case = runner.aim(asked.clone(), 0, None)?;
         let is_found = |it: &&Fault| {
             case.faults.iter().any(|new| (&new.message, new.worker) == (&it.message, it.worker))

@@ -22,8 +22,10 @@ mod words;
 
 pub(crate) use lines::trace;
 
+use crate::application_test::checking::claims::{CHECKS, describe};
 use crate::application_test::description::application::Application;
 use crate::application_test::description::config::{PROGRESS, RECOVERY};
+use crate::application_test::observation::claims::{Kind, Sign, Strength, session_signs};
 use crate::application_test::running::{Case, Fault, History, Mode, Run, Runner};
 use crate::campaign::fault::Action;
 use crate::campaign::story;
@@ -39,9 +41,17 @@ const MARGIN: Duration = Duration::from_secs(1);
 const LAPSE: &str = "The check held again later, but without faults it holds at every moment. If it may \
                      fail for a while, set `always = false`";
 
+const REDELIVERY: &str = "The worker of the first request crashed before the second. If your queue may then \
+                          deliver a job again, set `delivery = \"at-least-once\"` in app.toml";
+
 /// The guarantee of a lock that is closest to a check, for readers of reports who know only those.
 pub(crate) fn guarantee(name: &str) -> Rule {
-    if [PROGRESS, RECOVERY].contains(&name) { Rule::NoLeak } else { Rule::MutualExclusion }
+    let is_stall = |it: &(&str, Kind)| it.0 == name && matches!(it.1, Kind::Orphan | Kind::Stall);
+    if [PROGRESS, RECOVERY].contains(&name) || CHECKS.iter().any(is_stall) {
+        Rule::NoLeak
+    } else {
+        Rule::MutualExclusion
+    }
 }
 
 impl Run {
@@ -52,6 +62,19 @@ impl Run {
             _ => fault.clone(),
         };
         self.case.with_faults(self.case.faults.iter().map(named).collect())
+    }
+
+    /// The sign that precedes the violation of an invariant, if every worker was healthy until then.
+    pub(crate) fn explanation(&self, check: &str) -> Option<&Sign> {
+        let (violated, _) = self.history.violation(check)?;
+        self.history.signs.iter().find(|sign| {
+            let shown = sign.evidence.map(|it| self.history.operations()[it].end());
+            matches!(sign.kind, Kind::Intrusion | Kind::Redelivery)
+                && !CHECKS.iter().any(|it| it.0 == check)
+                && shown.is_some_and(|at| {
+                    at <= violated && self.history.disturbed_from.is_none_or(|from| at < from)
+                })
+        })
     }
 }
 
@@ -66,6 +89,10 @@ pub(crate) fn outline(application: &Application, run: &Run, name: &str) -> TestF
     let sentences = [format!("{}, {}", mask(reason), case.describe())].into_iter();
     let sentences =
         sentences.chain(invariant.and_then(|it| it.test.details())).chain(erased.clone());
+    let (history, sign) = (&run.history, run.explanation(name));
+    let sign = sign.map(|it| describe(application, history.operations(), it, history.end));
+    let sentences = sentences.chain(sign.map(|it| format!("Before that, {it}")));
+    let sentences = sentences.chain(history.redeliveries.get(name).map(|_| REDELIVERY.to_owned()));
     let sentences = sentences.chain(run.history.retries.get(name).map(ToString::to_string));
     let sentences = sentences.chain(run.history.lapses.get(name).map(|_| LAPSE.to_owned()));
     let summary = mask_report(&Vec::from_iter(sentences).join(". ")).into_owned();
@@ -142,6 +169,12 @@ pub(crate) fn story(
             kind: StoryLineKind::Detail,
             text: "(earlier steps belong to the warm-up, and are not recorded)".to_owned(),
         });
-    let picks = runs.picks(history.operations(), &history.focus);
+    // A replay may have followed no other claims.
+    let mut signs = session_signs(history.operations(), |it| history.focus.covers(it));
+    signs.truncate(1);
+    let others =
+        history.signs.iter().filter(|it| !matches!(it.kind, Kind::TwoHolders | Kind::Leak));
+    signs.extend(others.filter(|it| it.strength > Strength::Hint).cloned());
+    let picks = runs.picks(history.operations(), &signs);
     lines::fit(&nodes, &steps, &picks, warm_up, reason)
 }

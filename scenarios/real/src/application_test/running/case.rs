@@ -54,7 +54,7 @@ pub(crate) struct Case {
     pub(crate) recovery_ms: Ticks,
     /// How many more times a failing invariant is tried in that time, because it sees work in progress.
     pub(crate) extra_attempts: u32,
-    /// The labels of the successful changes that go on for as long as a run without faults does.
+    /// The labels of the work that goes on for as long as a run without faults does.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) recurring: Vec<String>,
     /// Whether the invariants also run just after the faults, to see damage that later work overwrites.
@@ -63,6 +63,9 @@ pub(crate) struct Case {
     /// Whether an invariant that cannot heal is spared its retries, and the invariants are checked again
     /// after one has held late.
     pub(crate) checks_by_kind: bool,
+    /// Whether a sign in the traffic gets time to end, and then violates its check.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) checks_claims: bool,
     /// The invariants that hold at every moment without faults, and so are checked during the faults too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) watched: Vec<String>,

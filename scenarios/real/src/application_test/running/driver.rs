@@ -1,7 +1,9 @@
 //! Runs one case: supervises the workers, injects the faults, and records what happens.
 
 mod checks;
+mod claims;
 mod continuation;
+mod duplicates;
 mod faults;
 mod halts;
 mod idle;
@@ -28,6 +30,7 @@ use super::history::{Entry, History};
 use crate::application_test::checking::outcome::Outcome;
 use crate::application_test::description::application::{Application, SHARED_DIRECTORY, failure};
 use crate::application_test::description::config::APP_FILE;
+use crate::application_test::observation::claims::Norm;
 use crate::campaign::injector::Injector;
 use crate::campaign::workload::MAX_ENTRIES;
 use crate::virtual_time::machines::{Activity, Machines};
@@ -38,6 +41,7 @@ use locklab_virtual_time::ProcessId;
 use starts::Start;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The number of bytes that are kept from the end of a command's output.
@@ -57,6 +61,8 @@ pub(crate) struct Driver<'a> {
     pub(crate) machines: Machines,
     pub(crate) history: History,
     case: Case,
+    /// Claims are followed only once a survey has shown what they are.
+    pub(crate) norm: Option<Arc<Norm>>,
     /// The faults of the case that are still to come.
     armed: Vec<Fault>,
     /// Those that have begun, but wait for their worker to read its clock.
@@ -98,6 +104,7 @@ impl<'a> Driver<'a> {
             machines,
             history,
             case: Case::default(),
+            norm: None,
             armed: Vec::new(),
             watching: Vec::new(),
             injector: faults::injector(application, 0),

@@ -4,6 +4,7 @@ use super::driver::{StartOrder, Worker};
 use super::patience::Patience;
 use crate::application_test::checking::outcome::Verdict;
 use crate::application_test::description::application::Application;
+use crate::application_test::observation::claims::Sign;
 use crate::application_test::observation::{Focus, Message, Operation, Recorder};
 use crate::campaign::fault::Action;
 use locklab_contract::time::Time;
@@ -53,6 +54,12 @@ pub(crate) struct History {
     pub(crate) workers: Vec<Worker>,
     /// By the name of the check or assertion, with the time.
     pub(crate) verdicts: BTreeMap<String, (Time, Verdict)>,
+    /// What the traffic shows at the end of the checks.
+    pub(crate) signs: Vec<Sign>,
+    /// When a fault has first made some worker unhealthy.
+    pub(crate) disturbed_from: Option<Time>,
+    /// The `at_most_once` invariants whose duplicates each follow the crash of their worker.
+    pub(crate) redeliveries: BTreeSet<String>,
     pub(crate) focus: Focus,
     /// The first server that has lost its data in a restart.
     pub(crate) erased_server: Option<usize>,

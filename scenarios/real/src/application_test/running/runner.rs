@@ -4,13 +4,16 @@ use super::case::{Case, MAX_EXTRA_ATTEMPTS};
 use super::driver::{Driver, Halt, Mode};
 use super::history::History;
 use super::patience::Jump;
+use crate::application_test::checking::claims::{describe, kind_of};
 use crate::application_test::checking::outcome::Verdict;
 use crate::application_test::description::application::Application;
 use crate::application_test::description::config::PROGRESS;
+use crate::application_test::observation::claims::{Kind, Norm};
 use crate::virtual_time::machines::FrozenMachines;
 use crate::virtual_time::scripted::Conditions;
 use locklab_driver::RealError;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
@@ -25,6 +28,8 @@ pub(crate) struct Run {
 /// Belongs to one thread, because a snapshot does.
 pub(crate) struct Runner<'a> {
     pub(crate) application: &'a Application,
+    /// Without it, no claim is followed.
+    pub(crate) norm: Option<Arc<Norm>>,
     /// By the length of the warm-up. The error is why the programs cannot be forked then.
     snapshots: BTreeMap<Duration, Result<(FrozenMachines, History), locklab_virtual_time::Error>>,
     /// A count of finished work at which a run without faults has also stayed.
@@ -40,6 +45,7 @@ impl<'a> Runner<'a> {
     pub(crate) fn new(application: &'a Application) -> Self {
         Self {
             application,
+            norm: None,
             snapshots: BTreeMap::new(),
             all_work: None,
             jumps: BTreeMap::new(),
@@ -97,6 +103,7 @@ impl<'a> Runner<'a> {
             }
             None => self.load(conditions, case)?,
         };
+        driver.norm.clone_from(&self.norm);
         match driver.run(case, mode) {
             Ok(()) => Ok(driver.history),
             Err(error) => Err(self.keep(case, driver.history, error)),
@@ -131,9 +138,35 @@ impl<'a> Runner<'a> {
         }
         if matches!(mode, Mode::Full | Mode::Quick) {
             self.judge_lapses(&case, &mut history)?;
+            self.judge_stall(&case, &mut history)?;
         }
         self.application.has_flickered.fetch_or(history.has_flickered, Relaxed);
         Ok(Run { case, history, is_quick: matches!(mode, Mode::Quick) })
+    }
+
+    /// Withdraws the violation of recurring work that has also ended without the faults.
+    fn judge_stall(&mut self, case: &Case, history: &mut History) -> Result<(), RealError> {
+        let is_stall = |name: &&String| {
+            kind_of(self.application, name) == Some(Kind::Stall)
+                && history.violation(name).is_some()
+        };
+        let Some(name) = history.verdicts.keys().find(is_stall).cloned() else { return Ok(()) };
+        let mode = Mode::Seek(history.end, history.end, &|_| false);
+        let usual = self.simulate(&case.with_faults(Vec::new()), mode)?.signs;
+        let has_ended =
+            |subject| usual.iter().any(|it| it.kind == Kind::Stall && it.subject == subject);
+        history.signs.retain(|it| it.kind != Kind::Stall || !has_ended(it.subject.clone()));
+        let verdict = match history.signs.iter().find(|it| it.kind == Kind::Stall) {
+            Some(sign) => Verdict::Violated(describe(
+                self.application,
+                history.operations(),
+                sign,
+                history.end,
+            )),
+            None => Verdict::Held,
+        };
+        history.verdicts.insert(name, (history.end, verdict));
+        Ok(())
     }
 
     /// Turns a lapse into a violation, unless its first fault has only exposed work in progress. The

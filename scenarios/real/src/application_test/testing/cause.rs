@@ -3,6 +3,7 @@
 //! A bug usually shows at several consecutive steps, such as all those under one lock. These are one
 //! finding. Each of them is a signature of its own, so accepting one place does not accept another.
 
+use crate::application_test::observation::claims::Kind;
 use crate::application_test::running::{Run, Site};
 use crate::campaign::findings::Cause;
 use locklab_test_report::{Pattern, TestFinding};
@@ -12,6 +13,8 @@ use std::collections::BTreeSet;
 pub(super) struct Violation {
     check: String,
     follows_data_loss: bool,
+    /// The sign that has led to it.
+    sign: Option<Kind>,
     kinds: BTreeSet<&'static str>,
     /// That of the first fault.
     site: Option<Site>,
@@ -25,6 +28,7 @@ impl Violation {
         Self {
             check: check.to_owned(),
             follows_data_loss: run.history.erased_server.is_some(),
+            sign: run.explanation(check).map(|it| it.kind),
             kinds: run
                 .as_injected()
                 .faults
@@ -64,7 +68,8 @@ impl Cause for Violation {
     }
 
     fn is_same_harm(&self, other: &Self) -> bool {
-        (&self.check, self.follows_data_loss) == (&other.check, other.follows_data_loss)
+        (&self.check, self.follows_data_loss, self.sign)
+            == (&other.check, other.follows_data_loss, other.sign)
     }
 
     fn covers(&self, other: &Self) -> bool {
@@ -118,6 +123,7 @@ mod tests {
         Violation {
             check: "paid".to_owned(),
             follows_data_loss: false,
+            sign: None,
             kinds: BTreeSet::new(),
             site,
             later_steps: Vec::new(),
@@ -133,5 +139,6 @@ mod tests {
         assert!(!crash.explains(&at("SADD done", Some(("crash", 6)))));
         assert!(!crash.explains(&at("GET installed", Some(("reset", 13)))));
         assert!(!crash.explains(&Violation { follows_data_loss: true, ..crash.clone() }));
+        assert!(!crash.explains(&Violation { sign: Some(Kind::Redelivery), ..crash.clone() }));
     }
 }

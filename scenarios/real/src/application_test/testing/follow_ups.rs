@@ -1,8 +1,7 @@
 //! Queues the cases to which a run leads, and limits how many of them are standard ones.
 
 use crate::application_test::description::application::Application;
-use crate::application_test::observation::Anomaly;
-use crate::application_test::planning::{Recovery, Survey, Tier, longer_outage};
+use crate::application_test::planning::{Recovery, Survey, Tier, Trace, longer_outage};
 use crate::application_test::running::{Case, Run};
 use crate::campaign::schedule::{Job, Source};
 use std::collections::BTreeSet;
@@ -57,7 +56,7 @@ impl<'a> FollowUps<'a> {
     ) -> Self {
         Self {
             application,
-            recovery: Recovery::new(application, survey),
+            recovery: Recovery::new(survey),
             points: 0..steps.max(MIN_POINTS),
             races: 0..MAX_RACES,
             takeovers: 0..MAX_TAKEOVERS,
@@ -72,7 +71,7 @@ impl<'a> FollowUps<'a> {
         survey: &Survey,
         tier: Purpose,
         run: &Run,
-        anomalies: &[Anomaly],
+        trace: &Trace<'_>,
     ) -> Vec<Job<Case, Purpose>> {
         let mut jobs = Vec::new();
         if tier.is_some() {
@@ -83,7 +82,7 @@ impl<'a> FollowUps<'a> {
         // Long runs are too costly to repeat with further faults.
         let is_short = tier.is_some_and(|it| it < Tier::Long);
         if is_short {
-            let sequels = self.recovery.sequels(self.application, survey, run, anomalies);
+            let sequels = self.recovery.sequels(self.application, survey, run, trace);
             jobs.extend(sequels.races.into_iter().map(|case| standard_job(Tier::Races, case)));
             jobs.extend(
                 sequels.essential.into_iter().map(|case| standard_job(Tier::Recovery, case)),
@@ -94,10 +93,8 @@ impl<'a> FollowUps<'a> {
         }
         let is_standard =
             is_short || run.case.faults.is_empty() && run.case.seed == survey.base.seed;
-        let mut races = self
-            .recovery
-            .races_at_new_steps(self.application, survey, run, is_standard)
-            .into_iter();
+        let mut races =
+            self.recovery.races_at_new_steps(self.application, run, trace, is_standard).into_iter();
         let first = races.by_ref().take(if is_standard { MAX_RACES_OF_RUN } else { 0 });
         jobs.extend(first.map(|case| rationed(&mut self.races, case)));
         jobs.extend(races.map(|case| Source::FollowUp.job(case)));

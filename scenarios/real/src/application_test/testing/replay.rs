@@ -60,6 +60,10 @@ impl ApplicationArtifact {
             let verdict = run.history.verdicts.get(&self.check);
             matches!(verdict, Some((_, Verdict::Violated(_) | Verdict::Failed(_))))
         };
+        let mut survey = None;
+        if self.case.checks_claims || self.follows_sign {
+            survey = Some(Survey::take(runner, self.case.seed)?);
+        }
         let run =
             runner.run_in(self.case.clone().masked().at_step(self.step.clone()), Mode::Full)?;
         // The test has already waited for these programs.
@@ -77,7 +81,7 @@ impl ApplicationArtifact {
         }
         // The programs have changed, so the faults may have missed their messages. A shrunk fault
         // is barely long enough, so each is tried longer too.
-        let survey = Survey::take(runner, case.seed)?;
+        let survey = survey.map_or_else(|| Survey::take(runner, case.seed), Ok)?;
         let longer = |it: &Fault| {
             let limit = it.limit(application).unwrap_or_default();
             it.action.resized(it.action.size().saturating_mul(2).min(limit).max(it.action.size()))
@@ -99,6 +103,7 @@ impl ApplicationArtifact {
         for other in &mut cases {
             other.extra_attempts = MAX_EXTRA_ATTEMPTS;
             other.watched.clone_from(&case.watched);
+            other.checks_claims = case.checks_claims;
             if !run.history.slow_recoveries.is_empty() {
                 other.recovery_ms = case.recovery_ms;
             }

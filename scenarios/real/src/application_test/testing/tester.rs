@@ -56,7 +56,9 @@ pub(super) fn witness<'a>(run: Run, check: &str) -> Option<Witness<Tester<'a>>> 
 
 impl<'a> Tester<'a> {
     pub(super) fn new(application: &'a Application, knowledge: Option<Arc<Knowledge>>) -> Self {
-        Self { runner: Runner::new(application), knowledge, lasting: BTreeSet::new() }
+        let mut runner = Runner::new(application);
+        runner.norm = knowledge.as_ref().map(|it| Arc::clone(&it.survey.norm));
+        Self { runner, knowledge, lasting: BTreeSet::new() }
     }
 
     /// Finds out whether the violations of a run last, apart from those of checks with a known bug.
@@ -165,7 +167,14 @@ impl workload::Runner for Tester<'_> {
             let aimed = Some(aimed).filter(|it| is_new && it.is_tolerated(application))?;
             self.runner.run_in(aimed, Mode::Quick).ok()
         });
-        cases.find_map(|run| witness(run, &like.violation))
+        let sign = |run: &Run| run.explanation(&like.violation).map(|it| it.kind);
+        let wanted = sign(&like.run.run);
+        cases
+            .find(|run| {
+                run.history.violation(&like.violation).is_some()
+                    && (wanted.is_none() || sign(run) == wanted)
+            })
+            .and_then(|run| witness(run, &like.violation))
     }
 
     fn simpler(&self, case: &Case) -> Vec<Case> {
@@ -190,10 +199,15 @@ impl workload::Runner for Tester<'_> {
                 && !only.is_race
         };
         let others = self.standard().filter(|other| other.faults.iter().any(is_alike));
-        let extra_attempts = case.extra_attempts;
+        let Case { extra_attempts, checks_claims, .. } = *case;
         others
             .take(MAX_ALTERNATIVES)
-            .map(|other| Case { extra_attempts, watched: case.watched.clone(), ..other.clone() })
+            .map(|other| Case {
+                extra_attempts,
+                checks_claims,
+                watched: case.watched.clone(),
+                ..other.clone()
+            })
             .collect()
     }
 

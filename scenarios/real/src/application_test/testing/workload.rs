@@ -1,13 +1,15 @@
 //! Surveys an application, plans its test, and keeps what its runs have shown.
 
 use super::follow_ups::{FollowUps, Purpose, standard_job};
+use super::leads::Leads;
 use super::progress::Progress;
+use super::scope;
 use super::tester::{Knowledge, Tester, Trial};
 use crate::application_test::checking::catalogue;
+use crate::application_test::checking::claims::kind_of;
 use crate::application_test::checking::outcome::Verdict;
 use crate::application_test::description::application::{Application, failure};
 use crate::application_test::description::config::{PROGRESS, RECOVERY};
-use crate::application_test::observation::{Anomaly, anomalies};
 use crate::application_test::planning::{
     Search, Standard, Survey, Tier, baseline, diagnose, enumerated, ranks, unsurveyed_work, watched,
 };
@@ -18,7 +20,7 @@ use crate::campaign::budget::Budget;
 use crate::campaign::fault::{Ticks, seconds};
 use crate::campaign::run::{Plan, run, stamp, unprepared};
 use crate::campaign::schedule::{Job, Source};
-use crate::campaign::tally::{Tally, subject};
+use crate::campaign::tally::Tally;
 use crate::campaign::workload::{Observation, Witness, Workload};
 use crate::campaign::{Observer, Settings, TestOptions};
 use locklab_driver::RealError;
@@ -32,6 +34,7 @@ struct Workers<'a> {
     knowledge: Arc<Knowledge>,
     search: Search,
     follow_ups: FollowUps<'a>,
+    leads: Leads<'a>,
     progress: Progress,
     /// The invariants that hold at every moment without faults.
     watched: Vec<String>,
@@ -142,6 +145,7 @@ fn plan<'a>(tester: &mut Tester<'a>, options: &TestOptions) -> Result<Preparatio
         search: Search::new(survey, options.seed, options.shard.0),
         progress: Progress::new(&standard),
         follow_ups: FollowUps::new(application, survey, standard.work.len(), standard.omissions),
+        leads: Leads::new(application),
         watched,
         recovery_ms: 0,
         leader_changes: 0,
@@ -183,33 +187,8 @@ fn doubt(name: &str, problem: String) -> AdapterCheckRow {
 
 impl Workers<'_> {
     /// Warns of what a passing run has shown, although no invariant has objected.
-    fn warn(&mut self, run: &Run, anomalies: &[Anomaly], tally: &mut Tally) {
-        let (after, operations) = (run.as_injected().describe(), run.history.operations());
-        let name = |index: usize| &self.application.workers[operations[index].route.worker].0;
-        for anomaly in anomalies {
-            let (kind, request, text) = match *anomaly {
-                Anomaly::TwoHolders(first, second) => (
-                    "two-workers-hold-one-lock",
-                    second,
-                    format!(
-                        "two workers hold one lock: {} goes on with its work although its session has ended, and {} has been granted `{}`",
-                        name(first),
-                        name(second),
-                        operations[second].texts[0]
-                    ),
-                ),
-                Anomaly::Leak(_, release) => (
-                    "a-lock-stays-taken",
-                    release,
-                    format!(
-                        "a lock stays taken: the release `{}` of {} is refused, as when a pool sends it to another session",
-                        operations[release].texts[0],
-                        name(release)
-                    ),
-                ),
-            };
-            tally.warn(Warning::new(kind, text).about(&subject(&operations[request].texts[0])));
-        }
+    fn warn(&mut self, run: &Run, tally: &mut Tally) {
+        let after = run.as_injected().describe();
         for (name, time) in &run.history.slow_recoveries {
             self.forgiven.insert(name.clone());
             let text = format!(
@@ -296,17 +275,18 @@ impl<'a> Workload<Tester<'a>> for Workers<'a> {
         }
         tally.violated.extend(seen.bugs.iter().cloned());
         self.fails_without_faults |= run.case.faults.is_empty() && !seen.bugs.is_empty();
-        if seen.bugs.is_empty() {
-            let anomalies =
-                anomalies(run.history.operations(), |it| self.knowledge.survey.focus.covers(it));
-            self.warn(run, &anomalies, tally);
-            self.search.observe(&self.knowledge.survey, &run.case, &run.history);
-            seen.follow_ups.extend(self.follow_ups.of(
-                &self.knowledge.survey,
-                tier,
-                run,
-                &anomalies,
-            ));
+        let has_passed = seen.bugs.is_empty();
+        self.leads.sift(run, &mut seen.bugs, tally);
+        if has_passed {
+            self.warn(run, tally);
+            let survey = &self.knowledge.survey;
+            let trace = survey.trace(&run.history);
+            seen.follow_ups.extend(self.leads.follow(survey, tier, (run, &trace), tally));
+            // Otherwise it repeats a run that has had its further cases.
+            if run.case.checks_claims == survey.base.checks_claims {
+                self.search.observe(survey, &run.case, &run.history, &trace);
+                seen.follow_ups.extend(self.follow_ups.of(survey, tier, run, &trace));
+            }
         }
         tally.report.suite.planned +=
             seen.follow_ups.iter().filter(|it| it.source == Source::Standard).count() as u64;
@@ -328,7 +308,9 @@ impl<'a> Workload<Tester<'a>> for Workers<'a> {
     }
 
     fn is_exhausted(&self, report: &TestReport) -> bool {
-        let mut own = report.declares.iter().filter(|name| *name != RECOVERY);
+        let is_own =
+            |name: &&String| *name != RECOVERY && kind_of(self.application, name).is_none();
+        let mut own = report.declares.iter().filter(is_own);
         // A later standard case may show another cause, unless it fails for the same one as every run.
         (self.fails_without_faults || self.progress.is_complete())
             && own.all(|name| {
@@ -349,6 +331,10 @@ impl<'a> Workload<Tester<'a>> for Workers<'a> {
         };
         report.coverage.extend(self.watched.iter().map(watched));
         let survey = &self.knowledge.survey;
+        if report.findings.is_empty() {
+            report.coverage.push(scope::claims(survey));
+            report.coverage.extend(scope::untried(self.application, survey));
+        }
         self.unsurveyed_work.iter().for_each(|doubt| report.add_doubt(doubt));
         if !self.missing_kinds.is_empty() && report.findings.is_empty() {
             let kinds = self.missing_kinds.join(" or ");

@@ -38,7 +38,7 @@ impl Effects {
                 self.open.push((channel, request));
                 None
             }
-            Frame::Reply { channel, status, is_in_transaction } => {
+            Frame::Reply { channel, status, is_in_transaction, .. } => {
                 let Some(position) = self.open.iter().position(|it| it.0 == channel) else {
                     return Some(Effect::Read);
                 };

@@ -26,6 +26,10 @@ pub(crate) struct Statement {
     pub(crate) parameters: Vec<String>,
 }
 
+/// The first values of a reply, each with its column. In a reply without rows, that is its position.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Fields(pub(crate) Vec<(usize, String)>);
+
 /// A request whose meaning follows from its protocol alone.
 #[derive(Clone, Debug)]
 pub(crate) struct Command {
@@ -68,6 +72,7 @@ pub(crate) enum Frame {
         channel: u64,
         status: Status,
         is_in_transaction: bool,
+        fields: Fields,
     },
     /// A message of either side that gets no reply, and is none.
     Notice(Call),
@@ -93,6 +98,20 @@ impl Command {
     }
 }
 
+impl Fields {
+    const MAX: usize = 256;
+
+    pub(super) fn push(&mut self, column: usize, value: &str) {
+        if self.0.len() < Self::MAX {
+            self.0.push((column, value.to_owned()));
+        }
+    }
+
+    pub(super) fn push_row(&mut self, row: &[String]) {
+        row.iter().enumerate().for_each(|(column, value)| self.push(column, value));
+    }
+}
+
 impl Status {
     pub(super) fn done_if(has_result: bool) -> Self {
         if has_result { Self::Done } else { Self::Empty }
@@ -100,6 +119,6 @@ impl Status {
 
     /// A reply in a protocol that has no transactions.
     pub(super) fn reply(self, channel: u64) -> Frame {
-        Frame::Reply { channel, status: self, is_in_transaction: false }
+        Frame::Reply { channel, status: self, is_in_transaction: false, fields: Fields::default() }
     }
 }

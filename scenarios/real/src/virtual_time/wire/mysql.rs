@@ -5,7 +5,7 @@ mod rejection;
 
 pub(super) use rejection::Types;
 
-use super::frame::{self, Call, Command, Dialect, Effect, Frame, Status};
+use super::frame::{self, Call, Command, Dialect, Effect, Fields, Frame, Status};
 use super::{Decoded, Reader, Sender, Stuck, value};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -56,6 +56,7 @@ pub(super) struct Session {
     /// Whether the rows of the current result have begun, and whether one has more than a zero.
     is_in_rows: bool,
     has_result: bool,
+    fields: Fields,
     /// The numbers of the commands that have been sent, and that the server has begun to answer.
     sent: u64,
     answered: u64,
@@ -172,11 +173,13 @@ impl Session {
             flags.map_or(self.is_in_transaction, |it| it & IN_TRANSACTION != 0);
         let Self { answered: channel, is_in_transaction, .. } = *self;
         let is_last = flags.is_none_or(|it| it & MORE_RESULTS == 0);
-        is_last.then_some(Frame::Reply { channel, status, is_in_transaction })
+        let fields = is_last.then(|| std::mem::take(&mut self.fields))?;
+        Some(Frame::Reply { channel, status, is_in_transaction, fields })
     }
 
     fn row(&mut self, values: &[String]) -> String {
         self.has_result |= values != ["0"];
+        self.fields.push_row(values);
         format!("row ({})", values.join(", "))
     }
 

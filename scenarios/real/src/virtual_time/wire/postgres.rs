@@ -3,7 +3,7 @@
 //!
 //! Statements, parameters, rows and errors are shown. Bookkeeping messages are omitted.
 
-use super::frame::{self, Call, Command, Dialect, Effect, Frame, Status};
+use super::frame::{self, Call, Command, Dialect, Effect, Fields, Frame, Status};
 use super::{Decoded, Reader, Sender, Stuck, timestamp, value};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -37,8 +37,9 @@ pub(super) struct Session {
     batch: Vec<frame::Statement>,
     /// Once the current result has rows, whether one is anything but a single `false`.
     has_true_row: Option<bool>,
-    /// That of the batch that the server is answering.
+    /// Those of the batch that the server is answering.
     status: Option<Status>,
+    fields: Fields,
 }
 
 /// True for the first message of a connection, which has no type byte.
@@ -161,7 +162,9 @@ impl Session {
             b'Z' => {
                 self.current = Default::default();
                 let status = self.status.take().unwrap_or(Status::Done);
-                frames.push(Frame::Reply { channel: 0, status, is_in_transaction: body.0 != b"I" });
+                let (is_in_transaction, fields) =
+                    (body.0 != b"I", std::mem::take(&mut self.fields));
+                frames.push(Frame::Reply { channel: 0, status, is_in_transaction, fields });
             }
             b'C' => self.complete(&{ body }.string()?),
             // The server skips the messages that follow an error.
@@ -175,6 +178,7 @@ impl Session {
             b'D' => {
                 let row = values(&mut body, &self.current.1, &statement.columns)?;
                 *self.has_true_row.get_or_insert(false) |= row != ["f"];
+                self.fields.push_row(&row);
                 format!("row {}", tuple(&row))
             }
             b'A' => {

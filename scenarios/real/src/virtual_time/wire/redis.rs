@@ -1,6 +1,6 @@
 //! Decodes RESP2 and RESP3 (<https://redis.io/docs/latest/develop/reference/protocol-spec/>).
 
-use super::frame::{Call, Command, Effect, Frame, Status};
+use super::frame::{Call, Command, Effect, Fields, Frame, Status};
 use super::{Decoded, Reader, Sender, Stuck};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -35,14 +35,15 @@ impl Session {
         frames: &mut Vec<Frame>,
     ) -> Decoded {
         if sender == Sender::Server {
-            let (start, text) = (*input, value(input, 0)?);
-            frames.push(self.reply(start));
+            let (start, mut fields) = (*input, Fields::default());
+            let text = value(input, 0, &mut |it| fields.push(fields.0.len(), it))?;
+            frames.push(self.reply(start, fields));
             return Ok(text);
         }
         let mut words = match input.0.starts_with(b"*") {
             true => {
                 let count: usize = input.line()?[1..].parse().map_err(|_| Stuck::Malformed)?;
-                (0..count).map(|_| value(input, 1)).collect::<Result<Vec<_>, _>>()?
+                (0..count).map(|_| value(input, 1, &mut |_| ())).collect::<Result<Vec<_>, _>>()?
             }
             false => input.line()?.split(' ').map(str::to_owned).collect(),
         };
@@ -81,12 +82,13 @@ impl Session {
         Frame::Request { channel: 0, call }
     }
 
-    fn reply(&mut self, reply: Reader<'_>) -> Frame {
+    fn reply(&mut self, reply: Reader<'_>, fields: Fields) -> Frame {
         let mut items = reply;
         let kind = items.byte();
         if kind == Some(b'>') || kind == Some(b'*') && self.has_subscribed {
             let _count = items.line();
-            let [name, channel] = [(); 2].map(|()| value(&mut items, 1).unwrap_or_default());
+            let [name, channel] =
+                [(); 2].map(|()| value(&mut items, 1, &mut |_| ()).unwrap_or_default());
             if name.ends_with("message") {
                 return Command::new("message", Effect::Read).on(channel).notice();
             } else if kind == Some(b'>') || name.ends_with("subscribe") {
@@ -98,7 +100,7 @@ impl Session {
             _ => Status::done_if(!is_empty(&mut { reply })),
         };
         let is_in_transaction = self.awaited.pop_front().unwrap_or_default();
-        Frame::Reply { channel: 0, status, is_in_transaction }
+        Frame::Reply { channel: 0, status, is_in_transaction, fields }
     }
 }
 
@@ -115,8 +117,8 @@ fn is_empty(input: &mut Reader<'_>) -> bool {
     }
 }
 
-/// Consumes and renders one value.
-fn value(input: &mut Reader<'_>, depth: usize) -> Decoded {
+/// Consumes and renders one value. `visit` gets each of its strings and numbers.
+fn value(input: &mut Reader<'_>, depth: usize, visit: &mut dyn FnMut(&str)) -> Decoded {
     let kind = input.byte().ok_or(Stuck::Incomplete)?;
     if !b"+:,(#-_$=!*~>%|".contains(&kind) {
         return Err(Stuck::Malformed);
@@ -127,16 +129,19 @@ fn value(input: &mut Reader<'_>, depth: usize) -> Decoded {
         b'_' => Ok(NIL.to_owned()),
         b'$' | b'*' if line == "-1" => Ok(NIL.to_owned()),
         b'!' => input.block(&line).map(|text| format!("(error) {}", super::value(text))),
-        b'$' | b'=' => input.block(&line).map(super::value),
+        b'$' | b'=' => input.block(&line).map(super::value).inspect(|it| visit(it)),
         b'*' | b'~' | b'>' | b'%' | b'|' => {
             let count = line.parse::<u32>().ok().filter(|_| depth < MAX_DEPTH);
             let count =
                 u64::from(count.ok_or(Stuck::Malformed)?) << u8::from(b"%|".contains(&kind));
-            let items = (0..count).map(|_| value(input, depth + 1));
+            let items = (0..count).map(|_| value(input, depth + 1, visit));
             let items = items.collect::<Result<Vec<_>, _>>()?.join(" ");
             // Attributes only annotate the value that follows them.
-            if kind == b'|' { value(input, depth + 1) } else { Ok(format!("[{items}]")) }
+            if kind == b'|' { value(input, depth + 1, visit) } else { Ok(format!("[{items}]")) }
         }
-        _ => Ok(line),
+        _ => {
+            visit(&line);
+            Ok(line)
+        }
     }
 }

@@ -37,6 +37,15 @@ pub(crate) enum SessionLock {
     Release(String),
 }
 
+/// What a request does to a key that serves as a lock, whoever holds it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum KeyUse {
+    Take,
+    Renew,
+    Release,
+    Overwrite,
+}
+
 #[derive(Clone, Debug)]
 pub(crate) struct Request {
     pub(crate) verb: String,
@@ -119,6 +128,18 @@ impl Request {
         let is_void = status == Status::Failed
             || status == Status::Empty && self.empty_reply == EmptyReply::Unchanged;
         if is_void { self.effect.max(Effect::Read) } else { self.effect }
+    }
+
+    /// Returns `None` if that depends on a program, or if the request is for no such key.
+    pub(crate) fn key_use(&self) -> Option<KeyUse> {
+        Some(match &*self.verb {
+            _ if self.is_on_tables => return None,
+            "SET" | "SETNX" | "add" | "create" | "KV/Txn" if self.is_claim => KeyUse::Take,
+            "EXPIRE" | "PEXPIRE" | "EXPIREAT" | "PEXPIREAT" | "touch" => KeyUse::Renew,
+            "DEL" | "UNLINK" | "GETDEL" | "delete" | "KV/DeleteRange" => KeyUse::Release,
+            "SET" | "SETEX" | "PSETEX" | "GETSET" | "set" | "KV/Put" => KeyUse::Overwrite,
+            _ => return None,
+        })
     }
 
     pub(crate) fn is_undecoded(&self) -> bool {

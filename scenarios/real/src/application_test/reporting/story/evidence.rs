@@ -6,7 +6,8 @@ use super::ids::Ids;
 use super::record::Nodes;
 use super::steps::{Role, Step};
 use super::trail::Trail;
-use crate::application_test::observation::{Focus, Operation};
+use crate::application_test::observation::Operation;
+use crate::application_test::observation::claims::Sign;
 use crate::application_test::running::Fault;
 use locklab_contract::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
@@ -176,14 +177,14 @@ impl<'a> Runs<'a> {
     }
 
     /// The steps that are worth showing, most important first.
-    pub(super) fn picks(mut self, operations: &[Operation], focus: &Focus) -> Vec<Pick<'a>> {
+    pub(super) fn picks(mut self, operations: &[Operation], signs: &[Sign]) -> Vec<Pick<'a>> {
         let faults = self.positions(0, |it| {
             it.role == Role::Fault
                 || it.has_fault()
                 || it.role == Role::Event && it.text.starts_with("fails")
         });
         let mut picks = Vec::from_iter(faults.map(|it| Pick::step(Tier::Fault, it)));
-        self.session_locks(operations, focus, &mut picks);
+        signs.iter().for_each(|sign| self.sign(operations, sign, &mut picks));
         let race =
             self.faults.iter().filter(|it| it.is_race).find_map(|it| self.race(it, &mut picks));
         let duplicates = self.duplicates();

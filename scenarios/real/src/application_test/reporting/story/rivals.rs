@@ -1,9 +1,10 @@
-//! Shows the two sides of a race, and the two holders of a lock.
+//! Shows the two sides of a race, and the operations of a sign.
 
 use super::evidence::{FEW, Pick, Runs, Tier};
 use super::steps::Step;
 use super::words;
-use crate::application_test::observation::{Anomaly, Effect, Focus, Operation, anomalies};
+use crate::application_test::observation::claims::{Kind, Sign};
+use crate::application_test::observation::{Effect, Operation};
 use crate::application_test::running::Fault;
 
 /// How many requests of each side of a race are shown.
@@ -106,39 +107,48 @@ impl<'a> Runs<'a> {
         Some(held)
     }
 
-    /// Shows the first lock of a session that has two holders, or whose release is refused.
-    pub(super) fn session_locks(
-        &self,
-        operations: &[Operation],
-        focus: &Focus,
-        picks: &mut Vec<Pick<'a>>,
-    ) {
-        let (pair, notes) = match anomalies(operations, |it| focus.covers(it)).first() {
-            Some(&Anomaly::TwoHolders(first, second)) => (
-                [first, second],
-                [
-                    "this holder goes on working after its session has ended",
-                    "the same lock is granted to a second worker",
-                ],
-            ),
-            Some(&Anomaly::Leak(grant, release)) => {
-                ([grant, release], ["this lock is never released", "its release is refused"])
+    /// Shows the claim of a sign, and what has happened to it.
+    pub(super) fn sign(&self, operations: &[Operation], sign: &Sign, picks: &mut Vec<Pick<'a>>) {
+        let object = words::shorten(&sign.object, 60, &[]);
+        let notes = match sign.kind {
+            Kind::TwoHolders => [
+                "this holder goes on working after its session has ended".to_owned(),
+                "the same lock is granted to a second worker".to_owned(),
+            ],
+            Kind::Leak => {
+                ["this lock is never released", "its release is refused"].map(str::to_owned)
             }
-            None => return,
+            Kind::Intrusion => [
+                format!("this worker takes `{object}`"),
+                format!("`{object}` belongs to the other worker"),
+            ],
+            Kind::Redelivery => [
+                format!("`{object}` is delivered"),
+                format!("`{object}` is delivered again, while its first worker is still at it"),
+            ],
+            Kind::Orphan => [format!("`{object}` is delivered, and never finished"), String::new()],
+            Kind::Silence => ["this worker never asks again".to_owned(), String::new()],
+            Kind::Stall => ["the last success of this step".to_owned(), String::new()],
         };
-        let position = |index: usize| {
+        let position = |index: Option<usize>| {
+            let own = &operations[index?];
             let is_same = |it: &Step| {
-                it.operation.as_ref().is_some_and(|it| {
-                    (it.at, it.route) == (operations[index].at, operations[index].route)
-                })
+                it.operation.as_ref().is_some_and(|it| (it.at, it.route) == (own.at, own.route))
             };
             self.positions(0, is_same).next()
         };
-        if let [Some(first), Some(second)] = pair.map(position) {
-            picks.extend(Pick::pair([first, second], notes.map(str::to_owned)));
-            if self.is_grant(&self.steps[second]) && self.steps[second].is_claim() {
-                self.release([first, second], picks);
+        match [sign.claim, sign.evidence].map(position) {
+            [Some(first), Some(second)] => {
+                picks.extend(Pick::pair([first, second], notes));
+                if self.is_grant(&self.steps[second]) && self.steps[second].is_claim() {
+                    self.release([first, second], picks);
+                }
             }
+            [Some(last), None] if sign.may_end() => {
+                let [note, _] = notes;
+                picks.push(Pick::step(Tier::Data, last).noted(note));
+            }
+            _ => {}
         }
     }
 }

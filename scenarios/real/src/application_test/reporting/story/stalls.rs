@@ -60,6 +60,9 @@ impl<'a> Runs<'a> {
         let mut all = [None].into_iter().chain(victims).map(|it| (it, self.missing(late, it)));
         let (slot, missing) = all.find(|it| !it.1.is_empty()).unwrap_or_default();
         let tier = if missing.is_empty() { Tier::Context } else { Tier::Difference };
+        if !missing.is_empty() {
+            self.last_requests(picks);
+        }
         let mut stopped = Vec::new();
         for (step, period) in missing {
             let is_alike =
@@ -90,6 +93,24 @@ impl<'a> Runs<'a> {
         });
         alive.sort_by_key(|it| (!self.steps[*it].is_denied, !self.steps[*it].is_write));
         picks.extend(alive.into_iter().take(FEW).map(|it| Pick::counted(tier, it)));
+    }
+
+    /// The last requests of each worker that is still running. They show what it is waiting for.
+    fn last_requests(&self, picks: &mut Vec<Pick<'a>>) {
+        for slot in self.nodes.servers..self.nodes.names.len() {
+            let own = self.positions(0, |it| it.slot == slot).rev();
+            let alive = own.take_while(|it| self.steps[*it].role != Role::Event);
+            let requests = alive.filter(|it| {
+                let step = &self.steps[*it];
+                step.is_exchange()
+                    && step.request.is_some()
+                    && !step.is_commit()
+                    && !self.is_bystander(step)
+            });
+            let mut last = self.distinct(requests).take(FEW).map(|it| Pick::step(Tier::Data, it));
+            let note = format!("the last request of {}", self.nodes.name(slot));
+            picks.extend(last.next().map(|it| it.noted(note)).into_iter().chain(last));
+        }
     }
 
     /// Shows the next grant of a lock that was granted before a fault, and what freed the lock.

@@ -95,6 +95,9 @@ impl Driver<'_> {
         }
         (0..self.history.workers.len()).for_each(|worker| self.read_assertions(worker));
         self.record_backlog();
+        if matches!(mode, Mode::Seek(..)) && case.checks_claims {
+            self.history.signs = self.signs();
+        }
         (self.history.has_work_left, self.history.has_leaders) =
             (!self.are_workers_done(), !self.leaders.is_empty());
         (self.history.end, self.history.hash) = (self.now(), self.machines.control().trace_hash());
@@ -150,6 +153,7 @@ impl Driver<'_> {
         {
             self.check_invariants(&times)?;
         }
+        self.check_claims()?;
         self.record_retries();
         Ok(())
     }

@@ -1,6 +1,7 @@
 //! Continues a run after its final checks, to see whether a violation ends.
 
 use super::Driver;
+use crate::application_test::checking::claims::kind_of;
 use crate::application_test::checking::outcome::Verdict;
 use crate::application_test::description::config::{PROGRESS, RECOVERY};
 use crate::application_test::description::invariant::Invariant;
@@ -41,6 +42,9 @@ impl<'a> Driver<'a> {
                 self.abandoned_worker().is_none()
                     && !self.copies(None).any(|it| self.is_waiting(it))
             }
+            None if let Some(kind) = kind_of(self.application, name) => {
+                self.history.signs.iter().any(|it| it.kind == kind && it.may_end())
+            }
             None => name == PROGRESS && self.application.file.progress.is_some(),
         }
     }
@@ -61,6 +65,9 @@ impl<'a> Driver<'a> {
             None if name == RECOVERY => {
                 self.failing_worker(self.history.healed).is_none()
                     && self.abandoned_worker().is_none()
+            }
+            None if let Some(kind) = kind_of(self.application, name) => {
+                self.signs().iter().all(|it| it.kind != kind)
             }
             None => self.count()?.and_then(Result::ok) > count,
         })

@@ -8,10 +8,9 @@ use crate::application_test::description::application::SHARED_DIRECTORY;
 use crate::application_test::description::config::Words;
 use crate::application_test::description::context::Context;
 use crate::application_test::description::invariant::{Invariant, Test, Url, sql_command};
-use crate::application_test::description::requests::{AtLeastOnce, Expected, Requests};
+use crate::application_test::description::requests::{AtLeastOnce, Expected, Groups, Requests};
 use locklab_driver::RealError;
 use locklab_virtual_time::{ExitStatus, NodeId};
-use std::collections::BTreeMap;
 use std::convert::identity;
 use std::net::SocketAddrV4;
 use std::path::Path;
@@ -23,7 +22,7 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(600);
 const HTTP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The inner error is the [`Verdict::Failed`] of a check that could not run.
-type Attempt<T> = Result<Result<T, Verdict>, RealError>;
+pub(super) type Attempt<T> = Result<Result<T, Verdict>, RealError>;
 
 impl Driver<'_> {
     pub(super) fn check(&mut self, invariant: &Invariant) -> Result<Verdict, RealError> {
@@ -40,7 +39,7 @@ impl Driver<'_> {
             Test::Command(words) => return self.check_command(words),
             Test::Answers(url) => self.unanswered(&invariant.name, url)?,
             Test::NoRows(query) => self.rows(query)?,
-            Test::AtMostOnce(requests) => self.duplicate(requests)?,
+            Test::AtMostOnce(requests) => self.duplicate(&invariant.name, requests)?,
             Test::AtLeastOnce(rule) => self.omission(rule)?,
         };
         Ok(violation.map_or_else(identity, |it| it.map_or(Verdict::Held, Verdict::Violated)))
@@ -101,22 +100,6 @@ impl Driver<'_> {
         }))
     }
 
-    fn duplicate(&mut self, requests: &Requests) -> Attempt<Option<String>> {
-        let Requests { endpoint, key, .. } = requests;
-        let is_baseline = self.case.faults.is_empty() && self.history.checked_from.is_some();
-        Ok(self.count_requests(requests)?.and_then(|counts| {
-            if counts.is_empty() && is_baseline {
-                return Err(Verdict::Failed(format!(
-                    "{endpoint} got no such request; check `path`, and that the workers call it"
-                )));
-            }
-            let repeated = counts.into_iter().find(|(_, count)| *count > 1);
-            Ok(repeated.map(|(value, count)| {
-                format!("{endpoint} got {count} requests with {} = {}", key.0, last_lines(&value))
-            }))
-        }))
-    }
-
     fn omission(
         &mut self,
         AtLeastOnce { requests, expected }: &AtLeastOnce,
@@ -127,27 +110,27 @@ impl Driver<'_> {
         };
         let Requests { endpoint, key, .. } = requests;
         let is_baseline = self.case.faults.is_empty() && self.history.checked_from.is_some();
-        Ok(self.count_requests(requests)?.and_then(|counts| {
+        Ok(self.group_requests(requests)?.and_then(|groups| {
             let expected = Vec::from_iter(expected?.into_iter().filter(|value| !value.is_empty()));
             if expected.is_empty() && is_baseline {
                 return Err(Verdict::Failed("the command in `for` prints no value".to_owned()));
             }
-            let missing = expected.iter().find(|value| !counts.contains_key(*value));
+            let missing = expected.iter().find(|value| !groups.contains_key(*value));
             Ok(missing.map(|value| {
                 format!("{endpoint} got no request with {} = {}", key.0, last_lines(value))
             }))
         }))
     }
 
-    fn count_requests(&mut self, requests: &Requests) -> Attempt<BTreeMap<String, usize>> {
+    pub(super) fn group_requests(&mut self, requests: &Requests) -> Attempt<Groups> {
         let host = requests.endpoint.clone();
         let endpoint = self.application.file.endpoints.iter().find(|it| it.name == host);
         let (endpoint, slot) =
             endpoint.zip(self.application.server_named(&host)).expect("the name has been checked");
         let reply = self
             .get(slot, &Url { host, port: endpoint.port.get(), path: "/_requests".to_owned() })?;
-        let counts = requests.count(reply.split_once("\r\n\r\n").map_or("", |(_, body)| body));
-        Ok(counts.map_err(|why| Verdict::Failed(why.to_string())))
+        let groups = requests.group(reply.split_once("\r\n\r\n").map_or("", |(_, body)| body));
+        Ok(groups.map_err(|why| Verdict::Failed(why.to_string())))
     }
 
     /// The whole HTTP response of a node, or as much as has arrived in time.

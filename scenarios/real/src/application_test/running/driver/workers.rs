@@ -7,6 +7,7 @@ use crate::application_test::checking::assertions::AssertionFiles;
 use crate::application_test::checking::outcome::{Outcome, Verdict};
 use crate::application_test::description::config::Words;
 use crate::application_test::description::worker::Restart;
+use crate::application_test::observation::claims::Exit;
 use locklab_contract::time::Time;
 use locklab_driver::RealError;
 use locklab_virtual_time::{Command, ExitStatus, ProcessId};
@@ -34,7 +35,11 @@ pub(super) struct Process {
     pub(super) is_stopping: bool,
     /// Whether its machine has sent a request since its start, apart from those that set up a connection.
     pub(super) has_begun: bool,
+    /// Whether it has then ended with success.
+    pub(super) has_drained: bool,
     started: Time,
+    /// How often its worker had been started, with this start.
+    starts: u32,
     pub(super) output: Vec<u8>,
     assertions: AssertionFiles,
 }
@@ -55,6 +60,7 @@ pub(crate) struct Worker {
     /// The next scheduled start.
     pub(super) due: Time,
     pub(crate) starts: u32,
+    pub(super) exits: Vec<Exit>,
     pub(crate) successes: u32,
     pub(crate) failures: u32,
     /// The start and the end of each process that has failed since the last success.
@@ -67,6 +73,10 @@ pub(crate) struct Worker {
 impl Worker {
     pub(crate) fn is_running(&self) -> bool {
         !self.processes.is_empty()
+    }
+
+    pub(super) fn running_since(&self) -> Option<Time> {
+        self.processes.first().map(|it| it.started)
     }
 }
 
@@ -155,7 +165,9 @@ impl Driver<'_> {
             id,
             is_stopping: false,
             has_begun: false,
+            has_drained: false,
             started,
+            starts: starts + 1,
             output: Vec::new(),
             assertions,
         });
@@ -177,6 +189,7 @@ impl Driver<'_> {
             return self.end_health_check(id, Some(status));
         };
         if self.history.workers[index].processes[position].is_stopping {
+            self.history.workers[index].processes[position].has_drained = status.success();
             // A container ends with its first process.
             if self.application.spec(index).supervisor.is_some() {
                 self.machines.world().kill(id);
@@ -226,6 +239,8 @@ impl Driver<'_> {
         self.read_assertions(index);
         let (now, worker) = (self.now(), &mut self.history.workers[index]);
         let process = worker.processes.remove(position);
+        let is_crash = !has_succeeded && !process.has_drained;
+        worker.exits.push(Exit { starts: process.starts, at: now, is_crash });
         self.machines.end(process.id);
         let restart = self.application.spec(index).restart();
         worker.recent_starts.retain(|start| now.since(*start) < SYSTEMD_LIMIT.1);

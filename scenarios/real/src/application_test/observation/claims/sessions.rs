@@ -3,25 +3,32 @@
 //! A server grants such a lock again only after its release or the end of its session. A second grant
 //! without a release therefore shows that the session has ended, whether or not its worker has noticed.
 
-use super::operation::Operation;
-use crate::virtual_time::wire::frame::Status;
+use super::{Kind, Sign};
+use crate::application_test::observation::vocabulary::without_numbers;
+use crate::application_test::observation::{Operation, Status};
 use crate::virtual_time::wire::request::SessionLock;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-/// Two operations on one lock, by their positions. The first is a grant.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Anomaly {
-    /// The lock is granted to another worker, and the first goes on with the work.
-    TwoHolders(usize, usize),
-    /// The holder's release is refused, as when a pool gives it to another session.
-    Leak(usize, usize),
+/// The locks that a run acquires.
+pub(super) fn names(operations: &[Operation]) -> BTreeSet<String> {
+    let name = |it: &Operation| match &it.request.lock {
+        Some(SessionLock::Acquire(name)) => Some(subject(name)),
+        _ => None,
+    };
+    operations.iter().filter_map(name).collect()
 }
 
-pub(crate) fn anomalies(
-    operations: &[Operation],
-    is_work: impl Fn(&Operation) -> bool,
-) -> Vec<Anomaly> {
-    let (mut holders, mut all) = (BTreeMap::<_, Vec<usize>>::new(), Vec::new());
+fn subject(name: &str) -> String {
+    without_numbers(&crate::secrets::mask_report(name))
+}
+
+/// The locks that have two holders, or whose release is refused.
+pub(crate) fn signs(operations: &[Operation], is_work: impl Fn(&Operation) -> bool) -> Vec<Sign> {
+    let sign = |kind, name: &str, pair| Sign {
+        subject: subject(name),
+        ..Sign::between(kind, operations, pair)
+    };
+    let (mut holders, mut all) = (BTreeMap::<(_, &String), Vec<usize>>::new(), Vec::new());
     let process = |index: usize| (operations[index].route.worker, operations[index].starts);
     for (index, operation) in operations.iter().enumerate().filter(|it| it.1.answered.is_some()) {
         let is_done = operation.status == Some(Status::Done);
@@ -29,11 +36,11 @@ pub(crate) fn anomalies(
             match &operation.request.lock {
                 Some(lock) => lock,
                 None if is_work(operation) => {
-                    let superseded = holders.values_mut().find_map(|grants| {
+                    let superseded = holders.iter_mut().find_map(|((_, name), grants)| {
                         let (last, earlier) = grants.split_last()?;
                         let last = Some(*last).filter(|it| operations[*it].end() < operation.at)?;
                         let own = earlier.iter().position(|it| process(*it) == process(index))?;
-                        Some(Anomaly::TwoHolders(grants.remove(own), last))
+                        Some(sign(Kind::TwoHolders, name, [grants.remove(own), last]))
                     });
                     all.extend(superseded);
                     continue;
@@ -55,7 +62,7 @@ pub(crate) fn anomalies(
                     && operation.status == Some(Status::Empty)
                     && operations[grant].route.connection == operation.route.connection =>
             {
-                all.push(Anomaly::Leak(grant, index));
+                all.push(sign(Kind::Leak, name, [grant, index]));
             }
             _ => {}
         }

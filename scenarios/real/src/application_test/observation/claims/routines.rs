@@ -1,0 +1,157 @@
+//! Notices when something stops that goes on for as long as a run without faults does.
+
+use super::jobs::Queues;
+use super::{Kind, Scene, Sign, Strength};
+use crate::application_test::observation::vocabulary::{Form, form};
+use crate::application_test::observation::{Effect, Operation, Party, Step, Vocabulary};
+use locklab_contract::time::Time;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// Work recurs if it is done at least this often.
+const MIN_ROUNDS: usize = 4;
+
+/// What a request may be late by, beyond a share of its interval.
+const SLACK: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Default)]
+pub(super) struct Routines {
+    /// The requests that a worker and all its copies keep sending.
+    requests: BTreeMap<(usize, Step), Request>,
+    /// The claims that keep being granted, and the calls that keep being made, by any worker.
+    work: BTreeMap<Form, Work>,
+}
+
+#[derive(Debug)]
+struct Request {
+    interval: Duration,
+    asks_for_work: bool,
+}
+
+#[derive(Debug)]
+struct Work {
+    interval: Duration,
+    name: String,
+    worker: usize,
+}
+
+/// The longest interval between some times, if they keep that pace until the end.
+fn pace(times: &[Time], end: Time) -> Option<Duration> {
+    let interval = times.windows(2).map(|pair| pair[1].since(pair[0])).max()?;
+    (*times.last()? + interval * 2 >= end).then_some(interval)
+}
+
+fn is_work(operation: &Operation, vocabulary: &Vocabulary, queues: &Queues) -> bool {
+    let is_done = operation.effect == Effect::Change
+        && operation.conclusion().is_some()
+        && !operation.is_denied();
+    is_done
+        && !operation.route.is_reliable
+        && (operation.request.is_claim
+            || operation.route.party == Party::Endpoint
+            || !operation.fields.0.is_empty() && queues.contains(&vocabulary.step(operation)))
+}
+
+impl Routines {
+    pub(super) fn learn(
+        operations: &[Operation],
+        end: Time,
+        roles: &[usize],
+        vocabulary: &Vocabulary,
+        queues: &Queues,
+    ) -> Self {
+        let (mut requests, mut work) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, Vec<_>>::new());
+        for it in operations {
+            if it.asked.is_some() {
+                requests
+                    .entry((it.route.worker, vocabulary.step(it).request()))
+                    .or_default()
+                    .push(it);
+            }
+            if is_work(it, vocabulary, queues) {
+                work.entry(form(it)).or_default().push(it);
+            }
+        }
+        let interval = |all: &[&Operation], time: fn(&Operation) -> Time| {
+            let mut times = Vec::from_iter(all.iter().map(|it| time(it)));
+            times.sort();
+            pace(&times, end)
+        };
+        let regular = |((worker, step), all): (&(usize, Step), &Vec<&Operation>)| {
+            let mut copies = (0..roles.len()).filter(|it| roles[*it] == step.role);
+            let keeps_pace = |copy| interval(requests.get(&(copy, step.clone()))?, |it| it.at);
+            let asks_for_work =
+                all.len() >= MIN_ROUNDS && (all[0].request.is_claim || queues.contains(step));
+            let request = Request { interval: keeps_pace(*worker)?, asks_for_work };
+            copies.all(|it| keeps_pace(it).is_some()).then(|| ((*worker, step.clone()), request))
+        };
+        let recurring = |(form, all): (Form, Vec<&Operation>)| {
+            let interval = interval(&all, Operation::end).filter(|_| all.len() >= MIN_ROUNDS)?;
+            let (name, worker) = (vocabulary.step(all[0]).name, all[0].route.worker);
+            Some((form, Work { interval, name, worker }))
+        };
+        Self {
+            requests: requests.iter().filter_map(regular).collect(),
+            work: work.into_iter().filter_map(recurring).collect(),
+        }
+    }
+
+    /// The names of the steps with which the workers keep asking for work.
+    pub(super) fn polls(&self) -> impl Iterator<Item = &str> {
+        self.requests.iter().filter(|it| it.1.asks_for_work).map(|it| &*it.0.1.name)
+    }
+
+    pub(super) fn work(&self) -> impl Iterator<Item = &str> {
+        self.work.values().map(|it| &*it.name)
+    }
+
+    pub(super) fn signs(
+        &self,
+        scene: &Scene<'_>,
+        vocabulary: &Vocabulary,
+        queues: &Queues,
+    ) -> Vec<Sign> {
+        let mut all = self.silences(scene, vocabulary);
+        for (kind, Work { interval, name, worker }) in &self.work {
+            let is_alike = |it: &Operation| is_work(it, vocabulary, queues) && form(it) == *kind;
+            let last = scene.operations.iter().rposition(is_alike);
+            let done = last.map(|it| scene.operations[it].end()).unwrap_or_default();
+            if scene.now.since(done) > *interval * 2 + SLACK {
+                let worker = last.map_or(*worker, |it| scene.operations[it].route.worker);
+                let (subject, strength) = (name.clone(), Strength::Proof);
+                all.push(Sign { subject, claim: last, strength, ..Sign::of(Kind::Stall, worker) });
+            }
+        }
+        all
+    }
+
+    fn silences(&self, scene: &Scene<'_>, vocabulary: &Vocabulary) -> Vec<Sign> {
+        let mut last = BTreeMap::new();
+        for (position, it) in
+            scene.operations.iter().enumerate().rev().filter(|it| it.1.asked.is_some())
+        {
+            if last.len() == self.requests.len() {
+                break;
+            }
+            let key = (it.route.worker, vocabulary.step(it).request());
+            if let Some((key, _)) = self.requests.get_key_value(&key) {
+                last.entry(key).or_insert(position);
+            }
+        }
+        let silence = |(key @ (worker, step), request): (&(usize, Step), &Request)| {
+            let (started, claim) =
+                (scene.workers.get(*worker)?.running_since?, last.get(key).copied());
+            let sent = claim.map(|it| scene.operations[it].at).unwrap_or_default();
+            let silent = scene.now.since(sent.max(scene.healed).max(started));
+            let strength = if request.asks_for_work { Strength::Doubt } else { Strength::Hint };
+            let sign = Sign {
+                subject: step.name.clone(),
+                claim,
+                strength,
+                ..Sign::of(Kind::Silence, *worker)
+            };
+            (silent > request.interval * 5 / 4 + SLACK).then_some(sign)
+        };
+        self.requests.iter().filter_map(silence).collect()
+    }
+}
