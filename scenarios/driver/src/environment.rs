@@ -165,6 +165,8 @@ pub struct Transmission {
     pub text: String,
     /// The effect that a server's write reports. It is `None` for an error or a preparation.
     pub effect: Option<Effect>,
+    /// True if it is a server's write that ends with an error.
+    pub is_error: bool,
     /// The lines of the library that sent it, if its adapter's kit was asked for them.
     pub source: Option<String>,
 }

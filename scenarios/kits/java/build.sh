@@ -45,6 +45,8 @@ if [ ! -e "$libraries/classes.jsa" ] && command -v unzip > /dev/null; then
 fi
 
 if [ ! -e "$adapter" ]; then
+    javac --release 17 -version > /dev/null 2>&1 ||
+        { echo "Locklab's kit needs the javac of Java 17 or later" >&2 && exit 1; }
     sources javac -J-XX:TieredStopAtLevel=1 -Xlint:all,-classfile,-path -proc:none \
         -XDstringConcat=inline -cp "$classpath" -d "$work/classes"
     jar --create --file "$work/adapter.jar" -C "$work/classes" .

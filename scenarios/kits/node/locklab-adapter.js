@@ -12,6 +12,10 @@
 // locklab-adapter.d.ts documents the optional methods and features. Locklab puts this module on the
 // path of every adapter that it starts.
 'use strict';
+if (parseInt(process.versions.node, 10) < 16) {
+  console.error(`Locklab's kit needs Node.js 16 or later, but the adapter runs on ${process.versions.node}`);
+  process.exit(1);
+}
 const fs = require('node:fs');
 const { createRequire } = require('node:module');
 const path = require('node:path');

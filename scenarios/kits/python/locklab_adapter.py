@@ -38,6 +38,10 @@ import threading
 from collections.abc import Awaitable, Callable, Iterator
 from typing import Any, NoReturn, TypeVar
 
+# An old interpreter reaches this line only if it can parse the whole file.
+if sys.version_info < (3, 9):
+    sys.exit(f"Locklab's kit needs Python 3.9 or later, but the adapter runs on {sys.version.split()[0]}")
+
 Message = dict[str, Any]
 T = TypeVar("T")
 
@@ -346,7 +350,8 @@ def _serve_with_threads(adapter: Adapter, requests: Iterator[Message]) -> None:
     for request in requests:
         has_threads = any(getattr(adapter, it, False) is True for it in ("concurrent", "cancels"))
         if request["op"] == "cancel":
-            if target := pending.get(request["id"]):
+            target = pending.get(request["id"])
+            if target:
                 _call.set(Call(target))
                 adapter.cancel(target["lock"])
         elif request["op"] == "init" or not (has_threads or "timed-acquire" in _lacks):
@@ -402,7 +407,8 @@ def _serve_with_asyncio(adapter: Adapter, requests: Iterator[Message]) -> None:
 
     def dispatch(request: Message) -> None:
         if request["op"] == "cancel":
-            if task := pending.get(request["id"]):
+            task = pending.get(request["id"])
+            if task:
                 task.cancel()
             elif request["id"] in pending:
                 loop.call_soon(dispatch, request)

@@ -14,6 +14,9 @@ pub struct TestFinding {
     /// For an application, the name of the violated check.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub invariant: Option<String>,
+    /// The built-in check of claims whose violation has led to that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub preceded_by: Option<String>,
     /// The kinds of fault that it needs.
     pub faults: Vec<String>,
     /// Distinguishes it from an earlier finding with the same rule and faults, such as `in-acquire`.
@@ -99,6 +102,7 @@ impl TestFinding {
             guarantee,
             rule: guarantee,
             invariant: None,
+            preceded_by: None,
             faults: Vec::new(),
             qualifier: None,
             number: None,

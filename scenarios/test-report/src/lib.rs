@@ -181,7 +181,10 @@ impl GuaranteeRow {
     /// Returns true if a finding violates this check or guarantee.
     pub fn is_violated_by(&self, finding: &TestFinding) -> bool {
         match finding.invariant {
-            Some(_) => finding.invariant == self.invariant,
+            Some(_) => {
+                finding.invariant == self.invariant
+                    || self.invariant.is_some() && finding.preceded_by == self.invariant
+            }
             None => finding.violates(self.guarantee),
         }
     }

@@ -82,6 +82,7 @@ impl World {
         fn interrupt_on(&mut Self, Arc<AtomicBool>);
         fn limit_steps_per_second(&mut Self, u64);
         fn limit_node_steps_per_second(&mut Self, NodeId, u64);
+        fn throttle(&mut Self, NodeId, bool);
         fn pause(&mut Self, NodeId);
         fn resume(&mut Self, NodeId);
         fn crash(&mut Self, NodeId);

@@ -34,6 +34,7 @@ pub(super) use points::Trace;
 pub(super) use rare::{RareWork, look_ahead};
 pub(super) use recovery::Recovery;
 pub(super) use search::Search;
+pub(super) use slow::role_with_tasks;
 pub(super) use standard::Standard;
 pub(super) use survey::Survey;
 pub(super) use tier::Tier;

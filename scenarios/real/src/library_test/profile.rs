@@ -94,6 +94,23 @@ impl Profile {
         self.declaration().class()
     }
 
+    /// Lists the uses of a lock that the adapter does not declare, if there are any.
+    pub(super) fn untried(&self) -> Option<String> {
+        let Features { concurrent, shared_objects, cancels, extends, .. } = self.features;
+        let uses = [
+            (concurrent, "several threads or tasks in one client (`concurrent`)"),
+            (shared_objects, "a lock object that they share (`shared_objects`)"),
+            (cancels, "a cancelled call (`cancels`)"),
+            (
+                extends || self.class() != LockClass::FixedLease,
+                "an extension of the lease (`extends`)",
+            ),
+        ];
+        let untried = Vec::from_iter(uses.into_iter().filter(|it| !it.0).map(|it| it.1)).join(", ");
+        (!untried.is_empty())
+            .then(|| format!("Never tried, because the adapter does not declare them: {untried}."))
+    }
+
     /// The lease with which a violation must recur: one for which a library's fixed delays do not matter.
     pub(super) fn long_lease(&self) -> Duration {
         if self.lacks_lease_setting { self.lease } else { self.lease * CONFIRMATION_FACTOR }

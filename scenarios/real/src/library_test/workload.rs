@@ -207,6 +207,7 @@ impl<'a> Workload<Runner<'a>> for Library {
     }
 
     fn finish(self, report: &mut TestReport) {
+        report.coverage.extend(self.profile.untried().filter(|_| report.findings.is_empty()));
         let warnings = &mut report.warnings.0;
         match self.search {
             None => warnings.push(Warning::new(

@@ -208,6 +208,7 @@ impl Tracer {
             arrived: None,
             text,
             effect: effects.of(sender(write), pieces),
+            is_error: effects.is_error,
             source: source.map(|(_, lines)| lines.clone()),
         }));
         let rejectable = parties.filter(|_| effects.can_be_rejected);

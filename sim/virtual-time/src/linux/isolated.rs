@@ -38,6 +38,7 @@ impl Kernel {
                 last_start: self.now,
                 wall_clock: Default::default(),
                 paused: false,
+                is_throttled: false,
                 timer_check: None,
                 entropy: stream("entropy of a start"),
                 scheduling: stream("scheduling of a start"),

@@ -39,6 +39,8 @@ pub(super) struct Node {
     pub(super) last_start: Time,
     pub(super) wall_clock: WallClockWatch,
     pub(super) paused: bool,
+    /// Whether each of its calls yields for as long as one in a busy loop does.
+    pub(super) is_throttled: bool,
     /// When its alarms and timer descriptors are next checked.
     pub(super) timer_check: Option<Time>,
     /// What guests get from `getrandom`.
@@ -139,6 +141,7 @@ impl Kernel {
             last_start: Time::ZERO,
             wall_clock: WallClockWatch::default(),
             paused: false,
+            is_throttled: false,
             timer_check: None,
             entropy,
             scheduling,

@@ -49,6 +49,12 @@ impl World {
         self.limits.steps_per_second = Some(steps);
     }
 
+    /// Makes each call of a node take 5 ms, or ends that. It is for a busy loop that the engine cannot
+    /// recognise, because its thread sometimes waits for another.
+    pub fn throttle(&mut self, node: NodeId, is_throttled: bool) {
+        self.kernel.nodes[node.0].is_throttled = is_throttled;
+    }
+
     /// Makes [`run_until`](Self::run_until) fail if the threads of one node take more steps than this in
     /// one second, except in the second after a command has started there. A fork does not inherit the limit.
     pub fn limit_node_steps_per_second(&mut self, node: NodeId, steps: u64) {

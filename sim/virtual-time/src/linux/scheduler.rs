@@ -92,7 +92,7 @@ impl<'a> Turn<'a> {
     }
 
     pub(super) fn must_yield(&self) -> bool {
-        self.calls >= CALLS_PER_TURN
+        self.calls >= CALLS_PER_TURN || self.kernel.nodes[self.node.0].is_throttled
     }
 
     /// Yields in a loop without system calls, unless that has used about the CPU time of a timeout.
@@ -277,10 +277,11 @@ impl<'a> Turn<'a> {
                 }
             }
             Stop::Yield => {
+                let is_throttled = self.kernel.nodes[self.node.0].is_throttled;
                 let thread = self.kernel.thread(tid);
                 let factor = if thread.clock_polls > CLOCK_POLLS { 4 } else { 1 };
                 thread.yields = (thread.yields * factor + 1).min(YIELD_LIMIT / YIELD_STEP);
-                let delay = (thread.yields * YIELD_STEP).min(YIELD_LIMIT);
+                let delay = if is_throttled { YIELD_LIMIT } else { thread.yields * YIELD_STEP };
                 self.kernel.run_after(tid, Time(now.0.saturating_add(delay)));
             }
             Stop::Preempted => self.kernel.run_after(tid, now),

@@ -8,7 +8,6 @@ use crate::application_test::description::ticks::{SECOND, Ticks, ticks};
 use crate::application_test::observation::{Operation, Party};
 use crate::application_test::running::Fault;
 use crate::campaign::fault::Action;
-use std::collections::BTreeMap;
 
 /// A long job lasts this many times as long as a pause, which outlasts one lease.
 const LEASES: Ticks = 4;
@@ -29,39 +28,39 @@ pub(super) fn jobs(application: &Application, survey: &Survey, work: &[&Point<'_
     faults.filter(|it| it.action.size() > survey.sizes[0]).take(MAX_JOBS).collect()
 }
 
-/// Whether several tasks of a process take a step: one connection has it both before and after another.
-fn is_concurrent(occurrences: &[&Operation]) -> bool {
-    let mut last = BTreeMap::new();
-    occurrences.iter().enumerate().any(|(position, it)| {
-        last.insert(it.route.connection, position).is_some_and(|earlier| earlier + 1 < position)
-    })
-}
-
-/// Delays the reply to each change of such a process, until its other tasks have taken the same step.
+/// For each change of the work, a reply that is late until the other tasks of its process have taken the
+/// same step. Each comes with the command of its worker.
 pub(super) fn replies(
     application: &Application,
     trace: &Trace<'_>,
     work: &[&Point<'_>],
-) -> Vec<Fault> {
-    let occurrences = |point: &Point<'_>| {
-        let (worker, step) = (point.operation.route.worker, point.key.step.clone().request());
-        let own = trace.iter().filter(|it| it.0.route.worker == worker && it.1.name == step.name);
-        Vec::from_iter(own.filter(|it| it.1.clone().request() == step).map(|it| it.0))
-    };
-    let changes = work.iter().filter(|it| {
-        let own = it.operation;
-        own.route.party == Party::Server && own.is_visible() && !own.is_uncommitted
-    });
-    let changes = Vec::from_iter(changes.map(|it| (it, occurrences(it))));
-    let has_tasks = |point: &Point<'_>| {
-        let mut of_role = changes.iter().filter(|it| it.0.key.step.role == point.key.step.role);
-        of_role.any(|it| is_concurrent(&it.1))
-    };
-    let late_reply = |(point, all): &(&&Point<'_>, Vec<&Operation>)| {
-        let gaps = all.windows(2).map(|pair| ticks(pair[1].end().since(pair[0].end())));
+) -> Vec<(usize, Fault)> {
+    let late_reply = |point: &&Point<'_>| {
+        let (own, step) = (point.operation, &point.key.step);
+        let alike = trace
+            .iter()
+            .filter(|it| it.0.route.worker == own.route.worker && it.1.name == step.name);
+        let times = Vec::from_iter(alike.map(|it| it.0.end()));
+        let gaps = times.windows(2).map(|pair| ticks(pair[1].max(pair[0]).since(pair[0])));
         let size = gaps.max().filter(|it| (1..=MAX_LATENESS).contains(it))?;
-        let target = Target::new(point.operation.answered.as_ref()?, &point.key.step);
-        target.fault(application, Action::Delay(size + size / 4))
+        let is_change = own.route.party == Party::Server && own.is_visible() && !own.is_uncommitted;
+        let target = Target::new(own.answered.as_ref().filter(|_| is_change)?, step);
+        Some((step.role, target.fault(application, Action::Delay(size + size / 4))?))
     };
-    changes.iter().filter(|it| has_tasks(it.0)).filter_map(late_reply).collect()
+    work.iter().filter_map(late_reply).collect()
+}
+
+/// The command of a worker that has several tasks, if a delay has shown that: while one request has waited,
+/// the worker has sent another like it. Without faults, a pool can serve all tasks with one connection.
+pub(crate) fn role_with_tasks(trace: &Trace<'_>, delay: &Fault) -> Option<usize> {
+    let is_met = |it: &Operation| it.asked.iter().chain(&it.answered).any(|it| delay.meets(it));
+    let (held, step) =
+        trace.iter().find(|it| matches!(delay.action, Action::Delay(_)) && is_met(it.0))?;
+    let mut meanwhile =
+        trace.iter().filter(|(it, _)| (delay.start()..delay.end()).contains(&it.at));
+    let has_overtaken = meanwhile.any(|(it, own)| {
+        (it.route.worker, &own.name) == (held.route.worker, &step.name)
+            && it.route.connection != held.route.connection
+    });
+    has_overtaken.then_some(step.role)
 }

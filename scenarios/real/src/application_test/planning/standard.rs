@@ -32,6 +32,8 @@ pub(crate) struct Standard {
     pub(crate) omissions: Vec<String>,
     /// The cases that directly follow the standard ones.
     pub(crate) deferred: Vec<Case>,
+    /// The cases that become standard ones if the workers of a command turn out to have several tasks.
+    pub(crate) for_tasks: Vec<(usize, Case)>,
 }
 
 struct Planner<'a> {
@@ -75,7 +77,10 @@ impl Standard {
         planner.at_steps(Tier::Pauses, base, &work, pause);
         planner.add(Tier::LateStarts, base, waits::late_starts(application, survey));
         planner.add(Tier::SlowReplies, base, slow::jobs(application, survey, &work));
-        planner.add(Tier::SlowReplies, base, slow::replies(application, &trace, &work));
+        let (mut for_tasks, mut roles) =
+            (slow::replies(application, &trace, &work), BTreeSet::new());
+        let probes = for_tasks.extract_if(.., |it| roles.insert(it.0));
+        planner.add(Tier::SlowReplies, base, probes.map(|it| it.1));
         planner.add(Tier::Others, base, rejections::faults(application, &points));
         planner.others(&work, &points);
         let sites = planner
@@ -119,6 +124,10 @@ impl Standard {
             heartbeats: heartbeats.len(),
             omissions: omission.into_iter().chain(deferral).collect(),
             deferred: planner.deferred,
+            for_tasks: for_tasks
+                .into_iter()
+                .map(|(role, it)| (role, base.with_faults(vec![it])))
+                .collect(),
         }
     }
 }

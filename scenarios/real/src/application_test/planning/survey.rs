@@ -55,6 +55,9 @@ pub(crate) struct Survey {
     pub(super) start_up: Option<(Case, History)>,
     /// Whether every worker has exited for good.
     pub(crate) has_ended: bool,
+    /// Whether no run without faults changes what the checks read, as with a log of errors. Every
+    /// change then counts as work.
+    pub(crate) is_unread: bool,
     pub(crate) focus: Focus,
     pub(super) vocabulary: Vocabulary,
     pub(crate) norm: Arc<Norm>,
@@ -188,7 +191,13 @@ impl Survey {
             false if cold.has_ended || file.duration.is_some() => None,
             false => seek(runner, &case, &focus)?,
         };
-        let Some((later, mut history)) = later else { return Ok(cold) };
+        let Some((later, mut history)) = later else {
+            if cold.has_work() || !cold.may_read_errors(application) {
+                return Ok(cold);
+            }
+            let survey = Self::of(application, case, cold.history, Focus::default());
+            return Ok(Self { is_unread: true, ..survey });
+        };
         history.asks_worker.clone_from(&cold.history.asks_worker);
         let warm = Self::of(application, later, history, focus);
         let length_ms = warm.base.warm_up_ms + warm.base.length_ms;
@@ -290,6 +299,7 @@ impl Survey {
             sizes: sizes(&leases, pace),
             start_up: None,
             has_ended,
+            is_unread: false,
             focus,
             vocabulary,
             steps,
@@ -337,6 +347,16 @@ impl Survey {
 
     pub(crate) fn has_work(&self) -> bool {
         self.history.operations().iter().any(|it| self.focus.covers(it))
+    }
+
+    /// Whether the checks read a place to which the workers may write after a fault: an endpoint, or a
+    /// server that they use.
+    fn may_read_errors(&self, application: &Application) -> bool {
+        let is_used =
+            |service: &usize| changes(&self.history).any(|it| it.route.service == *service);
+        let mut read = self.focus.services.keys();
+        changes(&self.history).next().is_some()
+            && read.any(|it| application.endpoint_at(*it).is_some() || is_used(it))
     }
 
     /// How a worker fails, if it cannot start.

@@ -22,7 +22,7 @@ mod words;
 
 pub(crate) use lines::trace;
 
-use crate::application_test::checking::claims::{CHECKS, describe};
+use crate::application_test::checking::claims::{CHECKS, describe, is_violation};
 use crate::application_test::description::application::Application;
 use crate::application_test::description::config::{PROGRESS, RECOVERY};
 use crate::application_test::observation::claims::{Kind, Sign, Strength, session_signs};
@@ -90,6 +90,9 @@ pub(crate) fn outline(application: &Application, run: &Run, name: &str) -> TestF
     let sentences =
         sentences.chain(invariant.and_then(|it| it.test.details())).chain(erased.clone());
     let (history, sign) = (&run.history, run.explanation(name));
+    let check = sign
+        .filter(|it| is_violation(application, it))
+        .and_then(|sign| CHECKS.iter().find(|it| it.1 == sign.kind));
     let sign = sign.map(|it| describe(application, history.operations(), it, history.end));
     let sentences = sentences.chain(sign.map(|it| format!("Before that, {it}")));
     let sentences = sentences.chain(history.redeliveries.get(name).map(|_| REDELIVERY.to_owned()));
@@ -101,6 +104,7 @@ pub(crate) fn outline(application: &Application, run: &Run, name: &str) -> TestF
     TestFinding {
         rule: Rule::Invariant,
         invariant: Some(name.to_owned()),
+        preceded_by: check.map(|it| it.0.to_owned()),
         faults,
         story: vec![end],
         ..TestFinding::new(guarantee(name), summary)

@@ -1,7 +1,9 @@
 //! Queues the cases to which a run leads, and limits how many of them are standard ones.
 
 use crate::application_test::description::application::Application;
-use crate::application_test::planning::{Recovery, Survey, Tier, Trace, longer_outage};
+use crate::application_test::planning::{
+    Recovery, Standard, Survey, Tier, Trace, longer_outage, role_with_tasks,
+};
 use crate::application_test::running::{Case, Run};
 use crate::campaign::schedule::{Job, Source};
 use std::collections::BTreeSet;
@@ -45,23 +47,20 @@ pub(super) struct FollowUps<'a> {
     deferred: usize,
     /// What the cost limits have left out.
     omissions: BTreeSet<String>,
+    for_tasks: Vec<(usize, Case)>,
 }
 
 impl<'a> FollowUps<'a> {
-    pub(super) fn new(
-        application: &'a Application,
-        survey: &Survey,
-        steps: usize,
-        omissions: Vec<String>,
-    ) -> Self {
+    pub(super) fn new(application: &'a Application, survey: &Survey, standard: &Standard) -> Self {
         Self {
             application,
             recovery: Recovery::new(survey),
-            points: 0..steps.max(MIN_POINTS),
+            points: 0..standard.work.len().max(MIN_POINTS),
             races: 0..MAX_RACES,
             takeovers: 0..MAX_TAKEOVERS,
             deferred: 0,
-            omissions: omissions.into_iter().collect(),
+            omissions: standard.omissions.iter().cloned().collect(),
+            for_tasks: standard.for_tasks.clone(),
         }
     }
 
@@ -82,6 +81,9 @@ impl<'a> FollowUps<'a> {
         // Long runs are too costly to repeat with further faults.
         let is_short = tier.is_some_and(|it| it < Tier::Long);
         if is_short {
+            let role = run.case.faults.first().and_then(|it| role_with_tasks(trace, it));
+            let late_replies = self.for_tasks.extract_if(.., |it| Some(it.0) == role);
+            jobs.extend(late_replies.map(|it| standard_job(Tier::SlowReplies, it.1)));
             let sequels = self.recovery.sequels(self.application, survey, run, trace);
             jobs.extend(sequels.races.into_iter().map(|case| standard_job(Tier::Races, case)));
             jobs.extend(

@@ -44,6 +44,8 @@ struct Workers<'a> {
     /// Whether a check has failed to run, and whether one is violated without any fault.
     has_failed_check: bool,
     fails_without_faults: bool,
+    /// Whether some run has changed what the checks read.
+    has_seen_write: bool,
     /// The invariants that have a warning about a failure that was forgiven.
     forgiven: BTreeSet<String>,
     /// The kinds of fault that `--faults` selects, and that no run has had yet.
@@ -144,13 +146,14 @@ fn plan<'a>(tester: &mut Tester<'a>, options: &TestOptions) -> Result<Preparatio
         application,
         search: Search::new(survey, options.seed, options.shard.0),
         progress: Progress::new(&standard),
-        follow_ups: FollowUps::new(application, survey, standard.work.len(), standard.omissions),
+        follow_ups: FollowUps::new(application, survey, &standard),
         leads: Leads::new(application),
         watched,
         recovery_ms: 0,
         leader_changes: 0,
         has_failed_check: false,
         fails_without_faults: false,
+        has_seen_write: false,
         forgiven: BTreeSet::new(),
         missing_kinds: application.overrides.faults.clone(),
         unsurveyed_work: unsurveyed_work(survey, &first.history),
@@ -258,6 +261,8 @@ impl<'a> Workload<Tester<'a>> for Workers<'a> {
         for kind in run.case.faults.iter().flat_map(|it| it.kinds(self.application)) {
             self.missing_kinds.retain(|it| it != kind);
         }
+        self.has_seen_write = self.has_seen_write
+            || run.history.operations().iter().any(|it| run.history.focus.covers(it));
         self.leader_changes += run.history.leader_changes;
         if !run.history.slow_recoveries.is_empty() {
             self.recovery_ms = self.recovery_ms.max(run.case.recovery_ms);
@@ -343,13 +348,14 @@ impl<'a> Workload<Tester<'a>> for Workers<'a> {
                  not apply to this application"
             ));
         }
-        if !survey.has_work()
+        if (!survey.has_work() || survey.is_unread && !self.has_seen_write)
             && self.application.file.duration.is_none()
             && survey.history.verdicts.is_empty()
         {
             report.add_doubt(
                 "the workers were not seen to change what the checks read; add a `progress` command, \
-                 make the work more frequent, or set a `duration` that includes it",
+                 make the work more frequent, or set a `duration` that includes it. If they read only a \
+                 log of errors, any `duration` will do",
             );
         }
         if survey.history.has_leaders && self.leader_changes == 0 && report.findings.is_empty() {

@@ -24,6 +24,17 @@ fn library_failed(why: impl Into<String>) -> Verdict {
     Err(Problem::OfLibrary(why.into()))
 }
 
+/// Blames the library for the failed call of a holder if the server has rejected its last request. The
+/// acquire has succeeded, so the adapter has connected properly.
+fn call_failed(history: &History, call: &Call, why: String) -> Verdict {
+    let during = call.asked..=call.answered.unwrap_or(history.end);
+    let reply = history.traffic.iter().rfind(|it| !it.is_request && during.contains(&it.sent));
+    match reply.is_some_and(|it| it.is_error) {
+        true => library_failed(format!("{why}; the server has rejected the library's request")),
+        false => fatal(why),
+    }
+}
+
 fn release(record: &Record) -> Option<&Call> {
     record.calls_of(CallKind::Release).next()
 }
@@ -77,17 +88,25 @@ pub(super) fn grants(Run { history, .. }: &Run, profile: &Profile) -> Verdict {
     };
     wrong_validity(lease / 100, lease * 10).map_or(Ok(()), fatal)?;
     if let Some(check) = record.calls_of(CallKind::Check).find(|it| it.outcome != Outcome::Held) {
-        return fatal(match &check.error {
-            Some(error) => format!("`check` fails for a lock that was just granted: {error}"),
-            None => format!(
-                "`check` does not answer `held` for a lock that was just granted; {WRONG_UNIT}"
+        return match &check.error {
+            Some(error) => call_failed(
+                history,
+                check,
+                format!("`check` fails for a lock that was just granted: {error}"),
             ),
-        });
+            None => fatal(format!(
+                "`check` does not answer `held` for a lock that was just granted; {WRONG_UNIT}"
+            )),
+        };
     }
     let release =
         release(record).filter(|it| it.outcome != Outcome::Released(ReleaseOutcome::Done));
-    if let Some(error) = release.and_then(|call| call.error.as_deref()) {
-        return fatal(format!("`release` fails without contention or faults: {error}"));
+    if let Some(call @ Call { error: Some(error), .. }) = release {
+        return call_failed(
+            history,
+            call,
+            format!("`release` fails without contention or faults: {error}"),
+        );
     }
     if record.notified.is_some() {
         return failed("it sent `lost` for a fresh grant that no other client contended for");

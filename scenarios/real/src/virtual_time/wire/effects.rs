@@ -13,12 +13,14 @@ pub(crate) struct Effects {
     prepared: Prepared,
     /// Whether the last write has completed a request that the server could reject.
     pub(crate) can_be_rejected: bool,
+    /// Whether its last reply is an error.
+    pub(crate) is_error: bool,
 }
 
 impl Effects {
     /// The strongest effect that a server's write reports. An event counts as a read.
     pub(crate) fn of(&mut self, sender: Sender, pieces: Vec<Piece>) -> Option<Effect> {
-        self.can_be_rejected = false;
+        (self.can_be_rejected, self.is_error) = (false, false);
         let has_content = pieces.iter().any(|it| !it.text.is_empty());
         let frames = Vec::from_iter(pieces.into_iter().flat_map(|it| it.frames));
         let event = (frames.is_empty() && self.open.is_empty()).then_some(Effect::Read);
@@ -39,6 +41,7 @@ impl Effects {
                 None
             }
             Frame::Reply { channel, status, is_in_transaction, .. } => {
+                self.is_error = status == Status::Failed;
                 let Some(position) = self.open.iter().position(|it| it.0 == channel) else {
                     return Some(Effect::Read);
                 };

@@ -5,7 +5,7 @@ use crate::application_test::checking::outcome::last_lines;
 use crate::application_test::description::application::failure;
 use locklab_contract::time::Time;
 use locklab_driver::RealError;
-use locklab_virtual_time::ProcessId;
+use locklab_virtual_time::{NodeId, ProcessId};
 use std::collections::VecDeque;
 
 /// The bytes that are kept from the start of a worker's log, and at least from its end.
@@ -21,6 +21,10 @@ const NEWEST_BYTES: usize = 256 << 10;
 const MAX_MEGABYTES: usize = 60;
 const MAX_MILLION_WRITES: usize = 2;
 
+/// A worker is in a busy loop if it repeats its last few writes this often, and has no traffic meanwhile.
+const BUSY_REPEATS: usize = 2_000;
+const LOOP_WRITES: usize = 8;
+
 /// The output of all processes of one worker.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Log {
@@ -28,6 +32,9 @@ pub(crate) struct Log {
     end: Vec<u8>,
     bytes: usize,
     writes: usize,
+    /// The last different writes, and how many since have been one of them.
+    recent: VecDeque<Vec<u8>>,
+    repeats: usize,
 }
 
 /// The lines of a run.
@@ -42,6 +49,15 @@ pub(super) struct Lines {
 
 impl Log {
     fn push(&mut self, bytes: &[u8]) {
+        // Times and counters change in a loop.
+        let shape = Vec::from_iter(bytes.iter().copied().filter(|it| !it.is_ascii_digit()));
+        if self.recent.contains(&shape) {
+            self.repeats += 1;
+        } else {
+            self.recent.truncate(LOOP_WRITES - 1);
+            self.recent.push_front(shape);
+            self.repeats = 0;
+        }
         self.end.extend_from_slice(bytes);
         self.bytes += bytes.len();
         self.writes += 1;
@@ -80,11 +96,16 @@ impl Driver<'_> {
             );
             return Err(failure("continue the run", why));
         }
+        let is_busy = worker.log.repeats >= BUSY_REPEATS;
         let output = &mut worker.processes[position].output;
         let line_start = output.iter().rposition(|it| *it == b'\n').map_or(0, |at| at + 1);
         let text = String::from_utf8_lossy(&[&output[line_start..], bytes].concat()).into_owned();
         append(output, bytes);
         let now = self.now();
+        self.throttle(
+            index,
+            is_busy && self.case.faults.first().is_some_and(|it| it.start() <= now),
+        );
         if self.lines.recorded < FIRST_LINES {
             self.record_lines(now, index, &text);
             return Ok(());
@@ -96,6 +117,17 @@ impl Driver<'_> {
             lines.bytes -= lines.backlog.pop_front().map_or(0, |it| it.2.len());
         }
         Ok(())
+    }
+
+    /// A loop that a fault has started would otherwise cost more than all other runs.
+    fn throttle(&mut self, worker: usize, is_busy: bool) {
+        self.machines.world().throttle(NodeId(self.application.slot(worker)), is_busy);
+    }
+
+    /// A worker has shown that it does more than print, or its process has ended.
+    pub(super) fn end_loop(&mut self, worker: usize) {
+        self.history.workers[worker].log.repeats = 0;
+        self.throttle(worker, false);
     }
 
     fn record_lines(&mut self, at: Time, worker: usize, text: &str) {

@@ -102,6 +102,7 @@ impl Driver<'_> {
             });
         if message.is_request && effect != Effect::Chatter {
             self.history.workers[worker].processes.iter_mut().for_each(|it| it.has_begun = true);
+            self.end_loop(worker);
         }
         if effect == Effect::Change {
             self.read_assertions(worker);

@@ -237,6 +237,7 @@ impl Driver<'_> {
         has_succeeded: bool,
     ) -> Vec<u8> {
         self.read_assertions(index);
+        self.end_loop(index);
         let (now, worker) = (self.now(), &mut self.history.workers[index]);
         let process = worker.processes.remove(position);
         let is_crash = !has_succeeded && !process.has_drained;
