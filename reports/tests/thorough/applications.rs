@@ -4,6 +4,7 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 mod action;
+mod claims;
 mod compose;
 mod containers;
 mod experiments;

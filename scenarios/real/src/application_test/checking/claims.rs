@@ -81,7 +81,7 @@ pub(crate) fn describe(
              {since} after its delivery"
         ),
         Kind::Silence => format!(
-            "{worker} is running, but has not asked for work with `{subject}` for {since}, although it keeps \
+            "{worker} is running, but has not sent `{subject}` for {since}, although it keeps \
              doing so without faults"
         ),
         Kind::Stall => format!(

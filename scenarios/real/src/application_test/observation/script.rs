@@ -47,6 +47,10 @@ impl Script {
         focus
     }
 
+    pub(crate) fn now(&self) -> Time {
+        self.now
+    }
+
     pub(crate) fn sleep(&mut self, millis: u64) {
         self.now = self.now + Duration::from_millis(millis);
     }

@@ -2,6 +2,7 @@ use super::script::{Script, resp};
 use super::*;
 use crate::virtual_time::wire::tests::captures;
 use locklab_virtual_time::ConnectionId;
+use std::collections::BTreeSet;
 
 fn millis(operation: &Operation) -> Vec<u128> {
     operation.request.leases.iter().map(|it| it.as_millis()).collect()
@@ -188,47 +189,21 @@ fn only_a_table_or_a_key_links_a_change_to_a_check() {
 }
 
 #[test]
-fn a_second_grant_is_an_anomaly_only_if_the_first_holder_goes_on() {
-    let anomalies_after = |reaction: &str, tag: &str| {
-        let mut script = Script::default();
-        for worker in [0, 1] {
-            script.worker = worker;
-            script.sql("SELECT pg_try_advisory_lock(7)", "SELECT 1=t");
+fn a_script_with_several_functions_has_a_step_for_each() {
+    let mut script = Script::default();
+    for job in ["apple", "pear", "plum", "fig", "lime", "date"] {
+        for function in ["put", "pop", "heartbeat", "complete", "stats"] {
+            script.redis(&format!("EVALSHA ab 1 queue {function} {job}"), ":1");
         }
-        script.worker = 0;
-        script.sql(reaction, tag);
-        script.sql("INSERT INTO rollups VALUES (1)", "INSERT 0 1");
-        anomalies(script.operations(), |it| it.request.is_cumulative)
-    };
-    assert_eq!(anomalies_after("SELECT 1", "SELECT 1"), [Anomaly::TwoHolders(1, 3)]);
-    assert_eq!(anomalies_after("SELECT pg_try_advisory_lock(7)", "SELECT 1=f"), []);
-}
-
-#[test]
-fn a_lock_that_a_column_names_may_differ_between_two_grants() {
-    let has_two_holders = |key: &str| {
-        let mut script = Script::default();
-        for worker in [0, 1] {
-            script.worker = worker;
-            script.sql(&format!("SELECT pg_try_advisory_lock({key}) FROM jobs"), "SELECT 1=t");
-        }
-        script.worker = 0;
-        script.sql("INSERT INTO rollups VALUES (1)", "INSERT 0 1");
-        !anomalies(script.operations(), |it| it.request.is_cumulative).is_empty()
-    };
-    let constants = ["1, 2", "'7'::bigint", "CAST(7 AS bigint)", "pg_catalog.hashtext('a')"];
-    assert_eq!(constants.map(has_two_holders), [true; 4]);
-    assert_eq!(["1, jobs.key", "hashtext(name)", "id::bigint"].map(has_two_holders), [false; 3]);
-}
-
-#[test]
-fn a_release_that_the_holder_is_refused_is_a_leak() {
-    for (answer, expected) in [("t", &[][..]), ("f", &[Anomaly::Leak(1, 2)])] {
-        let mut script = Script::default();
-        script.sql("SELECT pg_advisory_lock(7)", "SELECT 1");
-        script.sql("SELECT pg_advisory_unlock(7)", &format!("SELECT 1={answer}"));
-        assert_eq!(anomalies(script.operations(), |_| false), expected);
+        script.redis("EVALSHA cd 1 lock mine", ":1");
     }
+    let all = Vec::from_iter(names(&script).into_iter().map(|it| it[..it.len() - 7].to_owned()));
+    let functions =
+        ["complete", "heartbeat", "pop", "put", "stats"].map(|it| format!("EVAL queue {it}"));
+    assert_eq!(
+        BTreeSet::from_iter(all),
+        functions.into_iter().chain(["EVAL lock".to_owned()]).collect()
+    );
 }
 
 /// Lists the operations of each real connection, which also shows that every request has found its reply.

@@ -5,12 +5,15 @@ use crate::application_test::checking::outcome::Verdict;
 use crate::application_test::description::application::failure;
 use crate::application_test::description::config::PROGRESS;
 use crate::application_test::description::ticks::ticks;
-use crate::application_test::observation::Step;
 use crate::application_test::observation::claims::Kind;
+use crate::application_test::observation::{Effect, Operation, Step};
 use crate::application_test::running::{Case, History, Mode, Run, Runner};
 use locklab_driver::RealError;
 use std::collections::BTreeSet;
 use std::time::Duration;
+
+/// How long jobs may wait without any fault, unless `recovery` is set.
+const LONGEST_STANDSTILL: Duration = Duration::from_secs(900);
 
 /// Checks a run without faults. If its invariants hold only late, all runs become that long.
 pub(crate) fn baseline(runner: &mut Runner<'_>, survey: &mut Survey) -> Result<Run, RealError> {
@@ -47,6 +50,35 @@ pub(crate) fn unsurveyed_work(survey: &Survey, baseline: &History) -> Option<Str
     ))
 }
 
+/// Why every fault would seem to stop the work, if that stops by itself. Work that is simply finished
+/// leaves nothing in its queue, whereas this queue keeps getting jobs.
+fn standstill(runner: &mut Runner<'_>, survey: &Survey) -> Result<Option<String>, RealError> {
+    let History { start, end, progress, .. } = survey.history;
+    let (operations, halfway) = (survey.history.operations(), start + end.since(start) / 2);
+    let late = || operations.iter().filter(|it| it.at >= halfway && it.effect == Effect::Change);
+    let is_queue = |addition: &Operation| {
+        operations.iter().any(|it| {
+            it.request.is_claim && !it.request.is_cumulative && it.shared_with(addition).is_some()
+        })
+    };
+    let Some(count) = progress.filter(|_| !late().any(|it| survey.focus.covers(it))) else {
+        return Ok(None);
+    };
+    let Some(addition) = late().find(|it| it.request.is_cumulative && is_queue(it)) else {
+        return Ok(None);
+    };
+    let wait = runner.application.file.recovery.unwrap_or(LONGEST_STANDSTILL);
+    let later = runner.run_in(survey.base.clone(), Mode::Count(end + wait, count))?.history;
+    Ok((later.progress == Some(count)).then(|| {
+        format!(
+            "the work stops without any fault: the count of finished work stays at {count} for {} s, \
+             although `{}` keeps adding jobs",
+            later.end.since(halfway).as_secs(),
+            survey.vocabulary.step(addition).name
+        )
+    }))
+}
+
 /// Why a test would prove nothing, judging by the run without faults.
 pub(crate) fn diagnose(
     runner: &mut Runner<'_>,
@@ -64,6 +96,9 @@ pub(crate) fn diagnose(
     }
     if let Some((_, why)) = history.violation(PROGRESS) {
         return Ok(Some(format!("even without faults, {why}")));
+    }
+    if let Some(why) = standstill(runner, survey)? {
+        return Ok(Some(why));
     }
     let has_locks = !survey.norm.subjects(Kind::TwoHolders).is_empty();
     if history.verdicts.is_empty() && survey.history.verdicts.is_empty() && !has_locks {

@@ -61,7 +61,7 @@ impl Survey {
 
     /// Whether the jumps of a probe have made a worker start again, or take over from another. It then repeats
     /// a change that each worker makes only once, as an election, or one that only one worker keeps making.
-    fn restarts_timers(&self, application: &Application, probe: &History) -> bool {
+    pub(super) fn restarts_timers(&self, application: &Application, probe: &History) -> bool {
         let (Some(survey), Some(&jump)) = (self.histories().next(), probe.jumps.first()) else {
             return false;
         };

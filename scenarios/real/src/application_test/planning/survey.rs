@@ -20,6 +20,9 @@ const LENGTH: Duration = Duration::from_secs(130);
 /// If it has seen no work, it waits until this time for a rarer job.
 pub(super) const HORIZON: Duration = Duration::from_secs(7500);
 
+/// That wait is costly if it takes this many operations.
+const COSTLY_WAIT: u64 = 30_000;
+
 /// How long before such a job the runs begin.
 pub(super) const LEAD: Duration = Duration::from_secs(10);
 
@@ -189,6 +192,7 @@ impl Survey {
             _ if file.warm_up.is_some() || cold.why_broken(application).is_some() => None,
             true => cold.skip_start_up(runner, &case, end)?,
             false if cold.has_ended || file.duration.is_some() => None,
+            false if cold.would_wait_in_vain(runner, &case)? => None,
             false => seek(runner, &case, &focus)?,
         };
         let Some((later, mut history)) = later else {
@@ -347,6 +351,19 @@ impl Survey {
 
     pub(crate) fn has_work(&self) -> bool {
         self.history.operations().iter().any(|it| self.focus.covers(it))
+    }
+
+    /// Whether waiting for rare work would be costly, and a jump of the clocks shows none.
+    fn would_wait_in_vain(&self, runner: &mut Runner<'_>, case: &Case) -> Result<bool, RealError> {
+        let seconds = self.history.end.since(self.history.start).as_secs().max(1);
+        let operations = self.history.operations().len() as u64 * HORIZON.as_secs() / seconds;
+        if operations < COSTLY_WAIT || !self.may_read_errors(runner.application) {
+            return Ok(false);
+        }
+        let probe = runner.run_in(case.clone(), Mode::Probe)?.history;
+        Ok(probe.probe_failure.is_none()
+            && !self.restarts_timers(runner.application, &probe)
+            && !probe.operations().iter().any(|it| self.focus.covers(it)))
     }
 
     /// Whether the checks read a place to which the workers may write after a fault: an endpoint, or a

@@ -119,7 +119,7 @@ impl<'a> Leads<'a> {
                 "a-job-is-abandoned",
                 ". If no job may be lost, set `delivery = \"at-least-once\"` in app.toml",
             ),
-            Kind::Silence | Kind::Stall => warning("a-worker-stops-asking-for-work", ""),
+            Kind::Silence | Kind::Stall => warning("a-worker-stops-a-step", ""),
         });
         // Each request for a session's lock has its own warning.
         let is_final = !matches!(sign.kind, Kind::TwoHolders | Kind::Leak);

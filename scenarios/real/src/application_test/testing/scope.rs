@@ -1,5 +1,6 @@
 //! Says which claims a test has followed, and what it has never tried.
 
+use crate::application_test::checking::claims::applies;
 use crate::application_test::description::application::Application;
 use crate::application_test::observation::Party;
 use crate::application_test::observation::claims::Kind;
@@ -9,22 +10,27 @@ use std::collections::BTreeSet;
 /// How many claims of each kind are named.
 const MAX_NAMES: usize = 4;
 
-pub(super) fn claims(survey: &Survey) -> String {
+pub(super) fn claims(application: &Application, survey: &Survey) -> String {
     let list = |(noun, kinds): (&str, &[Kind])| {
-        let all = BTreeSet::from_iter(kinds.iter().flat_map(|it| survey.norm.subjects(*it)));
+        let all = BTreeSet::from_iter(
+            kinds
+                .iter()
+                .filter(|it| applies(application, &survey.norm, **it))
+                .flat_map(|it| survey.norm.subjects(*it)),
+        );
         let mut names = Vec::from_iter(all.iter().take(MAX_NAMES).map(|it| format!("`{it}`")));
         names
             .extend((all.len() > MAX_NAMES).then(|| format!("and {} more", all.len() - MAX_NAMES)));
         (!all.is_empty()).then(|| format!("{noun} {}", names.join(", ")))
     };
     let groups: [(_, &[_]); 3] = [
-        ("locks", &[Kind::Intrusion, Kind::TwoHolders]),
-        ("jobs from", &[Kind::Redelivery]),
-        ("recurring", &[Kind::Stall, Kind::Silence]),
+        ("the locks", &[Kind::Intrusion, Kind::TwoHolders]),
+        ("the jobs from", &[Kind::Redelivery]),
+        ("the recurring steps", &[Kind::Stall, Kind::Silence]),
     ];
     match Vec::from_iter(groups.into_iter().filter_map(list)).join("; ") {
         lists if lists.is_empty() => "No lock or job was recognised in the traffic.".to_owned(),
-        lists => format!("Claims that were followed: {lists}."),
+        lists => format!("The test followed {lists}."),
     }
 }
 

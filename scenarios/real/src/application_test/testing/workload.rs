@@ -337,7 +337,7 @@ impl<'a> Workload<Tester<'a>> for Workers<'a> {
         report.coverage.extend(self.watched.iter().map(watched));
         let survey = &self.knowledge.survey;
         if report.findings.is_empty() {
-            report.coverage.push(scope::claims(survey));
+            report.coverage.push(scope::claims(self.application, survey));
             report.coverage.extend(scope::untried(self.application, survey));
         }
         self.unsurveyed_work.iter().for_each(|doubt| report.add_doubt(doubt));

@@ -5,11 +5,14 @@ use super::{Kind, Scene, Sign, Strength};
 use crate::application_test::observation::vocabulary::{Form, form};
 use crate::application_test::observation::{Effect, Operation, Party, Step, Vocabulary};
 use locklab_contract::time::Time;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// Work recurs if it is done at least this often.
 const MIN_ROUNDS: usize = 4;
+
+/// A request that follows a silence of this length is no reaction to a job.
+const SILENCE: Duration = Duration::from_millis(100);
 
 /// What a request may be late by, beyond a share of its interval.
 const SLACK: Duration = Duration::from_secs(1);
@@ -25,7 +28,8 @@ pub(super) struct Routines {
 #[derive(Debug)]
 struct Request {
     interval: Duration,
-    asks_for_work: bool,
+    /// Whether the worker sends it even if it gets no job: to ask for one, or when a timer fires.
+    is_unprompted: bool,
 }
 
 #[derive(Debug)]
@@ -72,6 +76,13 @@ impl Routines {
                 work.entry(form(it)).or_default().push(it);
             }
         }
+        let replies = operations.iter().filter(|it| it.answered.is_some());
+        let replies = BTreeSet::from_iter(replies.map(|it| (it.route.worker, it.end())));
+        let is_reaction = |it: &Operation| {
+            let last =
+                replies.range((it.route.worker, Time::ZERO)..=(it.route.worker, it.at)).next_back();
+            last.is_some_and(|(_, at)| it.at.since(*at) < SILENCE)
+        };
         let interval = |all: &[&Operation], time: fn(&Operation) -> Time| {
             let mut times = Vec::from_iter(all.iter().map(|it| time(it)));
             times.sort();
@@ -80,9 +91,13 @@ impl Routines {
         let regular = |((worker, step), all): (&(usize, Step), &Vec<&Operation>)| {
             let mut copies = (0..roles.len()).filter(|it| roles[*it] == step.role);
             let keeps_pace = |copy| interval(requests.get(&(copy, step.clone()))?, |it| it.at);
-            let asks_for_work =
-                all.len() >= MIN_ROUNDS && (all[0].request.is_claim || queues.contains(step));
-            let request = Request { interval: keeps_pace(*worker)?, asks_for_work };
+            let woken = all.iter().filter(|it| !is_reaction(it)).count();
+            let is_unprompted = all.len() >= MIN_ROUNDS
+                && all[0].request.effect != Effect::Chatter
+                && all[0].route.party == Party::Server
+                && !all[0].route.is_reliable
+                && (woken * 2 > all.len() || all[0].request.is_claim || queues.contains(step));
+            let request = Request { interval: keeps_pace(*worker)?, is_unprompted };
             copies.all(|it| keeps_pace(it).is_some()).then(|| ((*worker, step.clone()), request))
         };
         let recurring = |(form, all): (Form, Vec<&Operation>)| {
@@ -96,9 +111,9 @@ impl Routines {
         }
     }
 
-    /// The names of the steps with which the workers keep asking for work.
+    /// The names of the steps that the workers keep taking by themselves.
     pub(super) fn polls(&self) -> impl Iterator<Item = &str> {
-        self.requests.iter().filter(|it| it.1.asks_for_work).map(|it| &*it.0.1.name)
+        self.requests.iter().filter(|it| it.1.is_unprompted).map(|it| &*it.0.1.name)
     }
 
     pub(super) fn work(&self) -> impl Iterator<Item = &str> {
@@ -143,7 +158,7 @@ impl Routines {
                 (scene.workers.get(*worker)?.running_since?, last.get(key).copied());
             let sent = claim.map(|it| scene.operations[it].at).unwrap_or_default();
             let silent = scene.now.since(sent.max(scene.healed).max(started));
-            let strength = if request.asks_for_work { Strength::Doubt } else { Strength::Hint };
+            let strength = if request.is_unprompted { Strength::Doubt } else { Strength::Hint };
             let sign = Sign {
                 subject: step.name.clone(),
                 claim,

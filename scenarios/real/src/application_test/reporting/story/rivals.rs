@@ -127,7 +127,7 @@ impl<'a> Runs<'a> {
                 format!("`{object}` is delivered again, while its first worker is still at it"),
             ],
             Kind::Orphan => [format!("`{object}` is delivered, and never finished"), String::new()],
-            Kind::Silence => ["this worker never asks again".to_owned(), String::new()],
+            Kind::Silence => ["this worker never sends it again".to_owned(), String::new()],
             Kind::Stall => ["the last success of this step".to_owned(), String::new()],
         };
         let position = |index: Option<usize>| {

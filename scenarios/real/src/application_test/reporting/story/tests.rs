@@ -2,6 +2,7 @@ use super::evidence::Runs;
 use super::record::{self, Nodes, Record};
 use super::{exceptions, lines, statements};
 use crate::application_test::observation::Focus;
+use crate::application_test::observation::claims::session_signs;
 use crate::application_test::observation::script::Script;
 use crate::application_test::running::{Entry, Fault};
 use crate::campaign::fault::Action;
@@ -58,7 +59,10 @@ fn story(program: impl Fn(&mut Run, bool), reason: &str) -> String {
         record::steps(&nodes, &focus, &record, &run.faults, &[])
     });
     let compared = Runs::new(&nodes, &runs[0].faults, &steps, Some(&usual), reason);
-    let picks = compared.picks(runs[0].script.operations(), &focus);
+    let picks = compared.picks(
+        runs[0].script.operations(),
+        &session_signs(runs[0].script.operations(), |it| focus.covers(it)),
+    );
     let lines = lines::fit(&nodes, &steps, &picks, None, reason);
     lines.iter().map(|it| format!("{} {}\n", it.node, it.text.replace("  ", " "))).collect()
 }
