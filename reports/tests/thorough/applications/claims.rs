@@ -5,7 +5,15 @@ use super::{NO_RETRY, Project, WORK, is_installed};
 const CHARGED_ONCE: (&str, &str) =
     (r#"command = ["bash", "once.sh"]"#, "at_most_once = { endpoint = 'payments', key = 'path' }");
 
-/// Two copies of a script that can send commands to Redis with `r`.
+/// Functions that start no process, because that is costly to simulate. `r` sets `$reply`.
+const CLIENT: &str = r#"line() { read -r reply <&5 && reply=${reply%$'\r'}; }
+r() { echo "$*"$'\r' >&5; line; [[ $reply != \$[0-9]* ]] || line; }
+connect() { exec 5<> /dev/tcp/redis/6379; r PING; }
+nap() { read -rt $1 <&5; true; }
+post() { { printf 'POST /%s HTTP/1.0\r\n\r\n' $1 >&6; read -r <&6; } 6<> /dev/tcp/payments/80; }
+connect"#;
+
+/// Two copies of a script that uses the [`CLIENT`].
 fn workers(keys: &str, script: &str) -> Project {
     let project = Project::new(&[]);
     let description = format!(
@@ -13,22 +21,18 @@ fn workers(keys: &str, script: &str) -> Project {
         [[endpoint]]\nname = 'payments'\n[[worker]]\ncommand = ['bash', 'work.sh']\ncount = 2"
     );
     project.write("shop/app.toml", &description);
-    project.write("shop/work.sh", &format!("r() {{ redis-cli -h redis \"$@\"; }}\n{script}"));
+    project.write("shop/work.sh", &format!("{CLIENT}\n{script}"));
     project
 }
 
-/// The leader charges each five-second period once. `release` runs when a worker is stopped.
-fn scheduler(keys: &str, release: &str) -> Project {
+/// The leader renews its lock. `release` runs when a worker is stopped.
+fn scheduler(release: &str) -> Project {
     let script = format!(
-        r#"trap '{release}; exit' TERM
-        until [ "$(r SET leader $HOSTNAME NX EX 8)" = OK ]; do sleep 2 & wait; done
-        while :; do
-            r EXPIRE leader 8; period=$((EPOCHSECONDS / 5))
-            [ "$(r GET charged)" = $period ] || {{ bash http.sh POST /$period; r SET charged $period; }}
-            sleep 2 & wait
-        done"#
+        "trap 'connect; {release}; exit' TERM
+        until r SET leader $HOSTNAME NX EX 8; [ $reply = +OK ]; do nap 3; done
+        while r EXPIRE leader 8; do nap 3; done"
     );
-    workers(&format!("{keys}\nfaults = {{ crash = false, stop = true }}"), &script)
+    workers("", &script)
 }
 
 #[test]
@@ -37,28 +41,23 @@ fn a_lock_that_another_worker_releases_is_a_finding_without_any_invariant() {
         let test = "test shop --jobs 1 --first --faults stop --runs 14";
         let finding =
             ["BUG only-its-holder-changes-a-lock", "releases the lock `leader` while worker-"];
-        let project = scheduler("", "r DEL leader");
+        let project = scheduler("r DEL leader");
         project.expect(test, 1, &finding);
         let directory = "findings/shop-only-its-holder-changes-a-lock";
         project.expect(&format!("replay {directory}"), 1, &["is still violated"]);
         project.expect(&format!("run {directory}/scenario.toml --adapter shop"), 1, &finding[1..]);
 
-        let careful = r#"[ "$(r GET leader)" != $HOSTNAME ] || r DEL leader"#;
+        let careful = "r GET leader; [ $reply != $HOSTNAME ] || r DEL leader";
         let pass = ["followed the locks `leader`", "Never tried: a check of the data"];
-        scheduler("", careful).expect(test, 0, &pass);
+        scheduler(careful).expect(test, 0, &pass);
     }
 }
 
 #[test]
 fn work_that_a_dead_holder_blocks_is_a_finding_without_any_invariant() {
     let project = |lease: &str| {
-        let job = "bash http.sh POST /$EPOCHREALTIME; r DEL job";
-        workers(
-            "",
-            &format!(
-                r#"while sleep 5; do [ "$(r SET job 1 NX {lease})" = OK ] && {{ {job}; }}; done"#
-            ),
-        )
+        let job = format!("r SET job 1 NX {lease}; [ $reply = +OK ] && post charge && r DEL job");
+        workers("", &format!("while nap 10; do {job}; done"))
     };
     if is_installed("redis") {
         let test = "test shop --jobs 1 --first --faults crash --runs 10";
@@ -70,8 +69,8 @@ fn work_that_a_dead_holder_blocks_is_a_finding_without_any_invariant() {
 #[test]
 fn an_abandoned_job_is_a_warning_unless_delivery_is_at_least_once() {
     let project = |keys: &str| {
-        let script = r#"while job=$(r RPOPLPUSH jobs active); [ -n "$job" ]; do
-            bash http.sh POST /charge; r LREM active 0 $job; done; sleep 1d"#;
+        let script = "while r RPOPLPUSH jobs active; job=$reply; [ $job != '$-1' ]; do
+            post charge; r LREM active 0 $job; done; nap 86400";
         workers(&format!("setup = 'redis-cli -h redis LPUSH jobs 11 12 13'\n{keys}"), script)
     };
     if is_installed("redis") {
@@ -118,11 +117,11 @@ fn a_check_of_an_error_log_is_tested() {
 
 #[test]
 fn a_late_reply_is_tried_at_every_step_of_a_worker_with_several_tasks() {
-    // Each task owns a file from its grant until it sees the reply to its release.
-    let task = r#"task() { while sleep $1; do
-        [ "$(r SET job 1 NX EX 60)" = OK ] || continue
-        touch /tmp/owned; r DEL job; rm /tmp/owned || bash http.sh POST /failed
-    done; }"#;
+    // Each task uses a file from its grant until it sees the reply to its release.
+    let task = "task() { connect; while nap $1; do
+        r SET job 1 NX EX 3; [ $reply = +OK ] || continue
+        echo $1 > /tmp/owner; r DEL job; read -r owner < /tmp/owner; [ $owner = $1 ] || post failed
+    done; }";
     let invariant = "invariant = [{ name = 'no error', command = '! bash http.sh GET /_requests | grep -o /failed' }]";
     let project = |tasks: &str| {
         workers(&format!("duration = '5s'\n{invariant}"), &format!("{task}\n{tasks}"))

@@ -203,7 +203,8 @@ queue.StartError:
     let phrases = [
         "output: queue.StartError: no clock",
         "(^ raised at queue/clock.py:12 in start)",
-        "RPOP jobs => (nil) (5 more like it",
+        "RPOP jobs => (nil) (4 more like it",
+        "RPOP jobs => (nil)\n (^ the last request of worker-1)",
         "(missing from this run: every 30 s without faults, worker-1 sends redis SET tick yes)",
     ];
     expect(&story(program, "no work is finished"), &phrases, &["Traceback"]);
