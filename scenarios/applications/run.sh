@@ -10,6 +10,7 @@
 #   WORK      the directory for builds and reports (target/applications)
 #   FORMS     the values of FIXED to test ("0 1")
 #   RUNS      a limit on the runs of each test
+#   BARE      if set, the invariants and `progress` are removed. A miss is then no unexpected result.
 #   JOBS      the threads of each test. With 1, the runs to a finding do not depend on the machine's speed.
 #
 # It needs the servers of reports/scripts/install-servers.sh, curl, Go, npm, a JDK, Maven, and the packages in apscheduler/requirements.txt.
@@ -19,7 +20,7 @@ here=$(realpath "$(dirname "${BASH_SOURCE[0]}")")
 locklab=$(command -v "${LOCKLAB:-$here/../../target/release/locklab}") ||
     { echo "error: Locklab is not built; run \`cargo build --release\`, or set LOCKLAB" >&2 && exit 2; }
 work=${WORK:-$here/../../target/applications}
-reports=$work/reports-$(cksum < "$locklab" | cut -d' ' -f1)${RUNS:+-$RUNS}${JOBS:+-jobs-$JOBS}
+reports=$work/reports-$(cksum < "$locklab" | cut -d' ' -f1)${RUNS:+-$RUNS}${JOBS:+-jobs-$JOBS}${BARE:+-bare}
 
 # What the report of each buggy form must say. If two faults at one step show the bug, either thread may finish first.
 declare -A reasons=(
@@ -86,6 +87,7 @@ run_test() {
     [[ -d $source ]] || source=$here/benchmark/$1
     cp -Rp "$source" "$work/"
     sed --in-place "/^env/s/FIXED = \"0\"/FIXED = \"$2\"/" "$work/$1/app.toml"
+    [[ -z ${BARE:-} ]] || sed --in-place '/^progress =/d; /^\[\[invariant/,/^\(\[faults\|\[\[[ew]\)/{/^\(\[faults\|\[\[[ew]\)/!d}' "$work/$1/app.toml"
     options+=(${RUNS:+--runs "$RUNS"} ${JOBS:+--jobs "$JOBS"} --out "$3" --json "$3.json")
     local TIMEFORMAT='%U %S'
     { time "$locklab" test "$work/$1" --first --quiet "${options[@]}" > "$3.txt" 2>&1; } 2> "$3.cpu" || status=$?
@@ -113,7 +115,7 @@ for name in "${names[@]}"; do
         report=$reports/$name-$form
         [[ -s $report.status ]] || run_test "$name" "$form" "$report"
         case $form-$(cat "$report.status" 2> /dev/null || true) in
-            0-1) [[ $(cat "$report"/*/report.txt | tr -s ' \n' ' ') =~ ${reasons[$name]} ]] && result=found || result='ANOTHER BUG' ;;
+            0-1) [[ -n ${BARE:-} || $(cat "$report"/*/report.txt | tr -s ' \n' ' ') =~ ${reasons[$name]} ]] && result=found || result='ANOTHER BUG' ;;
             0-0) result=MISSED ;;
             1-0) result=passed ;;
             1-1) result=FAILED ;;
@@ -122,7 +124,7 @@ for name in "${names[@]}"; do
         esac
         [[ $result == ERROR ]] && columns='- | -' || columns=$(figures "$report")
         echo "| $name | $([[ $form == 0 ]] && echo buggy || echo fixed) | $result | $columns |"
-        [[ $result == found || $result == passed ]] || { failed=3 && echo "see $report.txt" >&2; }
+        [[ $result == found || $result == passed || $form-${BARE:+bare} == 0-bare ]] || { failed=3 && echo "see $report.txt" >&2; }
     done
 done
 exit "$failed"

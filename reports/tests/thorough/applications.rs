@@ -173,7 +173,7 @@ fn work_must_resume() {
         (CHECK, r#""bash http.sh GET /_requests""#),
         (r#"restart = "on-failure""#, r#"every = "20s""#),
     ];
-    Project::new(&edits).test("", 0, &["work resumes held"]);
+    Project::new(&edits).expect("test shop --jobs 1 --runs 16", 0, &["work resumes held"]);
     // A crash leaves the lock file behind.
     let locked =
         r#""mkdir $SHARED_DIR/lock || exit 0; bash http.sh POST /charge; rmdir $SHARED_DIR/lock""#;
