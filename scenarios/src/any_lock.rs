@@ -9,13 +9,14 @@ mod programs;
 pub use programs::Programs;
 
 use crate::scenario::Scenario;
-use locklab_contract::contract::{Promise, Protocol, Semantics};
+use locklab_contract::contract::{Guarantee, Promise, Protocol, Semantics};
 use locklab_contract::time::Time;
 use locklab_protocols::profiles::Product;
 use locklab_sim::explore::{Exploration, Explored};
 use locklab_sim::fault::Fault;
 use locklab_sim::survey::Survey;
 use locklab_sim::{Recording, RunOutcome, Schedule, Simulator};
+use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::ops::Range;
 
@@ -64,6 +65,12 @@ pub trait AnyLock: Debug + Send + Sync {
         let record =
             if exploration.records_events { Recording::Everything } else { Recording::Nothing };
         self.run(scenario, seed, record).into()
+    }
+
+    /// Returns the guarantees that a run of a [script](Scenario::script) violates only at a limit
+    /// of the lock's design.
+    fn excused(&self, _scenario: &Scenario, _seed: u64) -> BTreeSet<Guarantee> {
+        BTreeSet::new()
     }
 
     /// Returns true for a plain [`Protocol`] value, to which no scenario's settings were applied.

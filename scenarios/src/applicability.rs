@@ -5,6 +5,7 @@
 //! jump of a wall clock that the lock never reads, is not rejected: its runs are `not-exercised`.
 
 use crate::any_lock::AnyLock;
+use crate::any_lock::hosted::Host;
 use crate::promise;
 use crate::scenario::{ExpectedVerdict, LEASE, Scenario, granted};
 use locklab_contract::application::Workload;
@@ -157,6 +158,9 @@ impl Scenario {
     /// the workload needs, or one of the faults cannot apply to it. The text does not name the lock, so that reports
     /// can group locks by it.
     pub fn why_not_for(&self, lock: &dyn AnyLock) -> Option<String> {
+        if self.script.is_some() && lock.host() != Host::VirtualTime {
+            return Some("it is scripted, and only the library of `--adapter` runs scripts".into());
+        }
         let names = lock.product().map_or_else(|| vec![lock.listed_as()], Product::names);
         // A real lock has no setting besides its lease, and the scenario may depend on the others.
         let mut keys = self.lock.keys_for_all().chain(self.lock.keys_for_some().map(|it| it.1));

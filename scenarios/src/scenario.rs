@@ -199,6 +199,9 @@ pub struct Scenario {
     pub after_pause: AfterPause,
     /// The faults.
     pub faults: Vec<Fault>,
+    /// The text of a file with `[[session]]`, which replaces the workload and the faults. Only a
+    /// library in virtual time can run it.
+    pub script: Option<String>,
     /// The time at which all faults are healed.
     pub heal_at: Duration,
     /// How long the run continues after faults are healed.
@@ -278,6 +281,7 @@ impl Default for Scenario {
             group_commit: false,
             after_pause,
             faults: Vec::new(),
+            script: None,
             heal_at,
             settle,
             progress_within: progress_bound,

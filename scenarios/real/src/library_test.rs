@@ -51,6 +51,7 @@ mod repetitions;
 mod replies;
 mod runner;
 mod scenario_file;
+mod script;
 mod search;
 mod sequences;
 mod signature;
@@ -58,11 +59,15 @@ mod simplify;
 mod sources;
 mod story;
 mod suite;
+mod targets;
 mod together;
+mod trace;
 mod upgrade;
 mod workload;
 
 pub use artifact::{Replay, TestArtifact};
+pub(crate) use script::Script;
+pub use script::scripted_scenario;
 
 use crate::campaign::budget::Budget;
 use crate::campaign::{Observer, Settings};

@@ -34,6 +34,9 @@ impl Host {
 
 /// Returns why a scenario's settings cannot be applied to a library, if they cannot.
 pub fn unsupported_setting(scenario: &Scenario) -> Option<String> {
+    if scenario.script.is_some() {
+        return Some("is scripted, so it runs only in virtual time, with `--adapter`".to_owned());
+    }
     if let Some(key) = scenario.key_of_simulated_servers() {
         return Some(format!("sets `{key}`, which applies only to simulated servers"));
     }

@@ -13,6 +13,7 @@ use locklab_sim::fault::Fault;
 use locklab_sim::outcome::{TraceEntry, TraceEvent, ineffective_fault};
 use locklab_sim::survey::Survey;
 use locklab_sim::{Recording, RunOutcome, Schedule};
+use std::collections::BTreeSet;
 use std::ops::{ControlFlow, Range};
 
 /// A lock whose inconclusive linearizability checks are repeated with a higher step limit.
@@ -142,6 +143,10 @@ impl AnyLock for RecheckedLock {
             explored.outcome = self.decided(explored.outcome, scenario, again);
         }
         explored
+    }
+
+    fn excused(&self, scenario: &Scenario, seed: u64) -> BTreeSet<Guarantee> {
+        self.lock.excused(scenario, seed)
     }
 
     fn host(&self) -> Host {

@@ -79,6 +79,7 @@ pub(super) fn check(
         group_commit: form.group_commit,
         after_pause: form.after_pause,
         faults: form.faults.into_iter().map(Spanned::into_inner).collect(),
+        script: form.script,
         heal_at: form.heal_at.into_inner().0,
         settle: form.settle.into_inner().0,
         progress_within: form.progress_within.into_inner().0,

@@ -73,6 +73,8 @@ pub(super) struct Form {
     pub(super) network: Spanned<Network>,
     #[serde(default, rename = "fault", skip_serializing_if = "Vec::is_empty")]
     pub(super) faults: Vec<Spanned<Fault>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) script: Option<String>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) expect: Named<Named<String>>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -342,6 +344,7 @@ impl From<&Scenario> for Form {
             workload: placed((&scenario.workload).into()),
             network: placed(scenario.network.clone()),
             faults: scenario.faults.iter().cloned().map(placed).collect(),
+            script: scenario.script.clone(),
             expect: expect.collect(),
             sometimes: all.chain(own).collect(),
         }

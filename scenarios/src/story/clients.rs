@@ -121,7 +121,8 @@ impl StoryWriter<'_> {
     fn confirmed(&mut self, at: Time, client: ClientId, lock: LockId) {
         let me = self.state.life(client);
         let owners = self.state.other_owners(me, lock);
-        let mut text = format!("checks that it still owns {lock}, and a server confirms it");
+        let source = if self.state.sees_servers { "a server" } else { "the library" };
+        let mut text = format!("checks that it still owns {lock}, and {source} confirms it");
         if !owners.is_empty() && !self.state.lock(lock).owners.contains(&me) {
             text += &format!("; the response is stale, because the owner is {}", list(owners));
         }

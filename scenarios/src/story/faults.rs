@@ -58,7 +58,7 @@ impl StoryWriter<'_> {
         }
         let effect = self.hits.get(fault);
         let kind = effect.map_or_else(String::new, |effect| format!(" ({})", effect.kind));
-        let had_effect = effect.is_some_and(|effect| effect.count > 0);
+        let had_effect = effect.is_none_or(|effect| effect.count > 0);
         let remark = if had_effect { "" } else { "; it had no effect" };
         self.always(at, None, format!("fault {}{kind} ends{remark}", fault + 1), LineKind::Fault);
     }

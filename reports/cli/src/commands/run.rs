@@ -3,6 +3,8 @@
 mod cell;
 mod printed_story;
 
+#[cfg(unix)]
+use super::test::scenario::ScriptedFile;
 use crate::error::CliError;
 use crate::ignored;
 use crate::options::deployment::{self, DeploymentOptions};
@@ -151,22 +153,26 @@ impl Pair<'_> {
 
 impl Run {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
+        #[cfg(not(unix))]
+        let options = Default::default();
         #[cfg(unix)]
-        if let Some(file) = super::test::scenario::ScriptedFile::load(&self.scenario)? {
-            return match self.unscripted_option() {
-                Some(option) => Err(CliError::Asked(format!(
-                    "{option} does not apply to a file with `[[session]]` or `application`, which has its own seed \
+        let options = match (ScriptedFile::load(&self.scenario)?, self.unscripted_option()) {
+            (Some(file), None) => return file.run(&self.library, self.quiet, terminal),
+            (Some(ScriptedFile::Application(_)), Some(option)) => {
+                return Err(CliError::Asked(format!(
+                    "{option} does not apply to a file with `application`, which has its own seed \
                      and runs with `--adapter PATH`"
-                ))),
-                None => file.run(&self.library, self.quiet, terminal),
-            };
-        }
+                )));
+            }
+            (Some(ScriptedFile::Library(artifact)), Some(_)) => artifact.options,
+            (None, _) => Default::default(),
+        };
         let mut calls = ReplayCommands::default();
         let named = self.lock.as_deref().or(self.protocol.as_deref());
         if let Some(lock) = &self.lock {
             named::check_order(&self.scenario, lock)?;
         }
-        let registry = self.library.select_one(named)?;
+        let registry = self.library.select_one(named, options)?;
         let registry = registry.with_budget(self.budget).within(self.run_budget.budget());
         let numbers = self.numbers.numbers();
         // A replay has the options of the comparison that printed it, which need not affect each run.
@@ -213,7 +219,7 @@ impl Run {
         self.seed.is_some_and(|seed| seed != 1) || self.seeds.is_some()
     }
 
-    /// An argument that was given, and that a scripted scenario cannot honour.
+    /// An argument that was given, and that the short form of a scripted run cannot honour.
     #[cfg(unix)]
     fn unscripted_option(&self) -> Option<&'static str> {
         let given = [
@@ -316,7 +322,7 @@ impl Run {
         let other = pair.scenario.clone().fencing(fencing);
         let may_differ = outcome.goals.contains(&Goal::StaleRejected)
             || outcome.verdicts.values().any(Verdict::is_broken);
-        (may_differ && pair.lock.semantics().fenced).then(|| {
+        (may_differ && pair.lock.semantics().fenced && pair.scenario.script.is_none()).then(|| {
             let run = RepeatableRun::new(|record| pair.lock.run(&other, outcome.seed, record));
             let story = story::excerpt(&run, pair.within.clone());
             ReportFailure::of(&run, &story, protocol, name, String::new())

@@ -348,7 +348,10 @@ pub(crate) fn find_scenario(
     let is_path = name.contains(std::path::MAIN_SEPARATOR) || name.ends_with(".toml");
     if is_path || path.is_file() {
         output::reads(path)?;
-        let found = Scenario::load(path, &readers(registry))?;
+        let found = match library::scripted_scenario(path)? {
+            Some(found) => found,
+            None => Scenario::load(path, &readers(registry))?,
+        };
         calls.by_path(&found.name, name);
         return Ok(found);
     }

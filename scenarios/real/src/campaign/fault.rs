@@ -86,6 +86,8 @@ pub(crate) enum Server {
     Leader,
     /// The first other server.
     Follower,
+    /// The one that is this many positions after the leader, in a circle.
+    AfterLeader(usize),
     /// A server by its position, from 0.
     #[serde(untagged)]
     At(usize),

@@ -83,6 +83,12 @@ impl Injection {
             Some(Server::Follower) => {
                 self.service.clone().find(|slot| *slot != self.leader).unwrap_or(self.leader)
             }
+            Some(Server::AfterLeader(steps)) => self
+                .service
+                .clone()
+                .cycle()
+                .nth(self.leader - self.service.start + steps)
+                .unwrap_or(self.leader),
             Some(Server::At(slot)) => slot,
         }
     }

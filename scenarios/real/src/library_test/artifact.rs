@@ -1,10 +1,11 @@
 //! The file from which a finding is replayed.
 
-use super::case::{Action, Case, Trigger};
+use super::case::{Case, Trigger};
 use super::checker::Violation;
 use super::confirm::confirm;
-use super::follow_up::{nearby, without_excuses};
+use super::follow_up::nearby;
 use super::runner::{Run, Runner, Subject};
+use super::script::{CheckedRun, describe};
 use super::signature::Signature;
 use super::sources::with_sources;
 use super::story::{story, story_of};
@@ -19,6 +20,7 @@ use locklab_driver::RealError;
 use locklab_test_report::{Rule, StoryLine, TestFinding};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use std::fmt::Display;
 use std::io;
 use std::path::Path;
 use std::time::Duration;
@@ -27,6 +29,9 @@ const FILE: &str = "case.json";
 
 /// From 100 ms to one day.
 const LEASE_RANGE_MS: std::ops::RangeInclusive<u64> = 100..=86_400_000;
+
+/// A number of servers in which every group has a member.
+const QUORUM: usize = 3;
 
 /// The number of nearby cases that must pass before a finding counts as fixed, and the number for
 /// each of its variants.
@@ -50,10 +55,13 @@ pub struct TestArtifact {
     /// The hash of the recorded run. A case that was written by hand has none.
     #[serde(default)]
     hash: String,
-    case: Case,
+    pub(super) case: Case,
     /// Other cases that seemed to have the same cause. The finding is fixed only if they pass too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) variants: Vec<Self>,
+    /// The scenario file that it was read from, whose targets depend on the number of servers.
+    #[serde(skip)]
+    file: Option<String>,
 }
 
 /// The result of replaying a finding.
@@ -90,17 +98,10 @@ fn has_new_bug(runner: &Runner<'_>, run: &Run, limits: &ReplayLimits<'_>) -> boo
     run.verdict.bug().is_some_and(|bug| !(limits.is_accepted)(&signed(runner, run, bug)))
 }
 
-/// A run that shows an excused violation as a bug, because it lacks the excusing fault.
-fn unexcused(runner: &mut Runner<'_>, run: &Run) -> Result<Option<Run>, RealError> {
-    for case in without_excuses(run).into_iter().filter(|_| run.verdict.bug().is_none()) {
-        let other = runner.run(case)?;
-        let was_excused =
-            |bug: &Violation| run.verdict.violations.iter().any(|it| it.property == bug.property);
-        if other.verdict.bug().is_some_and(was_excused) {
-            return Ok(Some(other));
-        }
-    }
-    Ok(None)
+/// The checker needs to know the adapter's habits, as it did in the test.
+pub(super) fn first_run(runner: &mut Runner<'_>, case: Case) -> Result<Run, RealError> {
+    adapter_checks::learn_habits(runner)?;
+    runner.run(case)
 }
 
 impl TestArtifact {
@@ -119,6 +120,7 @@ impl TestArtifact {
             hash: hash(run),
             case: run.case.clone(),
             variants: Vec::new(),
+            file: None,
         }
     }
 
@@ -130,7 +132,7 @@ impl TestArtifact {
     /// Reads a scenario file. Returns `None` if it has no scripted sessions. Such a file is checked
     /// for every guarantee, so that of the result is arbitrary.
     pub fn from_scenario(text: &str) -> Option<Result<Self, CaseFileError>> {
-        let read = scenario_file::is_one(text).then(|| scenario_file::read(text))?;
+        let read = scenario_file::is_one(text).then(|| scenario_file::read(text, QUORUM))?;
         Some(read.and_then(|(case, options)| {
             let (guarantee, hash, variants) = (Rule::NoLeak, String::new(), Vec::new());
             let artifact = Self {
@@ -141,6 +143,7 @@ impl TestArtifact {
                 hash,
                 case,
                 variants,
+                file: Some(text.to_owned()),
             };
             artifact
                 .has_valid_leases()
@@ -188,20 +191,34 @@ impl TestArtifact {
         self.test_lease_ms.map_or(self.case.lease(), Duration::from_millis)
     }
 
-    fn run<'a>(&self, library: &'a VirtualLibrary) -> Result<(Runner<'a>, Run), RealError> {
+    /// Its case for this library.
+    pub(super) fn fit<'a>(
+        &self,
+        library: &'a VirtualLibrary,
+    ) -> Result<(Runner<'a>, Case), RealError> {
         let subject = Subject::Virtual(library);
-        let mut runner = Runner::new(subject, subject.profile(self.test_lease())?);
-        for artifact in self.variants.iter().chain([self]) {
-            if let Some(why) = artifact.case.why_unfit(&runner.profile) {
-                return Err(RealError::Adapter {
-                    name: library.adapter().about.name.clone(),
-                    how: format!("it cannot run this case: {why}"),
-                });
+        let runner = Runner::new(subject, subject.profile(self.test_lease())?);
+        let unfit = |why: &dyn Display| RealError::Adapter {
+            name: library.adapter().about.name.clone(),
+            how: format!("it cannot run this case: {why}"),
+        };
+        let case = match &self.file {
+            Some(text) => {
+                scenario_file::read(text, runner.profile.servers).map_err(|why| unfit(&why))?.0
+            }
+            None => self.case.clone(),
+        };
+        for case in self.variants.iter().map(|it| &it.case).chain([&case]) {
+            if let Some(why) = case.why_unfit(&runner.profile) {
+                return Err(unfit(&why));
             }
         }
-        // The checker needs to know the adapter's habits, as it did in the test.
-        adapter_checks::learn_habits(&mut runner)?;
-        let run = runner.run(self.case.clone())?;
+        Ok((runner, case))
+    }
+
+    fn run<'a>(&self, library: &'a VirtualLibrary) -> Result<(Runner<'a>, Run), RealError> {
+        let (mut runner, case) = self.fit(library)?;
+        let run = first_run(&mut runner, case)?;
         Ok((runner, run))
     }
 
@@ -352,36 +369,16 @@ impl TestArtifact {
     ///
     /// As for [`replay`](Self::replay).
     pub fn run_scenario(&self, library: &VirtualLibrary) -> Result<Replay, RealError> {
-        let (mut runner, run) = self.run(library)?;
-        let unexcused = unexcused(&mut runner, &run)?;
-        let remark = "the violation remains without the fault that would excuse it; this story omits that fault";
-        let mut notes = Vec::from_iter(unexcused.is_some().then(|| remark.to_owned()));
-        let run = with_sources(&runner, &unexcused.unwrap_or(run));
+        let (mut runner, case) = self.fit(library)?;
+        let checked = CheckedRun::of(&mut runner, case)?;
+        let run = with_sources(&runner, &checked.run);
         let limits = run.verdict.violations.iter().filter(|_| run.verdict.bug().is_none());
-        notes.extend(limits.filter_map(|it| {
-            let (summary, guarantee, assumption) =
-                (&it.summary, it.property, it.excuse?.describe());
-            Some(format!(
-                "{summary}. This is a limit of the design: {guarantee} assumes that {assumption}"
-            ))
-        }));
-        let planned = run.case.faults().filter(|it| it.action != Action::Release).count();
-        let injected = run.history.injected().count();
-        notes.extend((injected < planned).then(|| {
-            format!("only {injected} of {planned} faults were injected; a fault is skipped if its phase ends first")
-        }));
-        let mut bug = run.verdict.bug();
-        runner.profile.is_lease_chosen = true;
-        let is_confirmed = bug.is_none() || confirm(&mut runner, &run)?;
-        notes.extend(bug.take_if(|_| !is_confirmed).map(|it| {
-            format!(
-                "{}. This did not recur with a longer lease, so it is not counted as a bug",
-                it.summary
-            )
-        }));
+        let (remark, doubts) = (checked.remark().map(str::to_owned), checked.doubts());
+        let is_exercised = doubts.is_empty();
+        let notes = remark.into_iter().chain(limits.map(describe)).chain(doubts).collect();
+        let bug = checked.bug();
         let story = bug.map_or_else(|| story(&run, run.history.end), |it| story_of(&run, it));
-        let (finding, is_exercised) =
-            (bug.map(|it| runner.finding(&run, it)), is_confirmed && injected >= planned);
+        let finding = bug.map(|it| runner.finding(&run, it));
         Ok(Replay { finding, story, is_exercised, notes, excused: excused(&run) })
     }
 

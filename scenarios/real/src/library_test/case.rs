@@ -268,7 +268,7 @@ impl Case {
         let is_too_frequent =
             |it: &Session| it.check_every.iter().chain(&it.extend_every).any(|it| *it < BRIEF);
         let lacks_server = |fault: &Fault| match fault.action.server() {
-            Some(Server::At(index)) => index >= profile.servers,
+            Some(Server::At(index) | Server::AfterLeader(index)) => index >= profile.servers,
             Some(Server::Follower) => profile.servers == 1,
             Some(Server::Leader) | None => false,
         };

@@ -135,6 +135,7 @@ pub(super) fn run(
         // Lower ids were used for warming up.
         last_id: 100,
     };
+    driver.history.leaders.extend(driver.leader.map(|leader| (Time::ZERO, leader)));
     if case.start == Start::Cold {
         driver.history.opened = Time::ZERO + driver.history.recovery() + profile.start_delay;
     }

@@ -8,6 +8,7 @@ pub(super) use experiments::{Aftermath, Suspect};
 use super::case::{Action, LEASE, Phase, Ticks};
 use crate::virtual_time::rejections::RequestKey;
 use crate::virtual_time::scripted::DiskEvent;
+use locklab_contract::id::ServerId;
 use locklab_contract::stable_hash::StableHasher;
 use locklab_contract::time::Time;
 use locklab_driver::environment::Transmission;
@@ -39,6 +40,8 @@ pub(super) struct History {
     pub(super) failed_starts: Vec<Failure>,
     /// When another server became the leader.
     pub(super) elections: Vec<Time>,
+    /// The leader at the start, and each later one.
+    pub(super) leaders: Vec<(Time, ServerId)>,
     /// How long the servers are known to need for that.
     pub(super) failover: Duration,
     /// How long the lock may refuse grants after a server starts, besides the usual recovery.

@@ -4,8 +4,9 @@
 //! unless it has a duration in an unusual place or another name in scenario files.
 
 use super::case::{Case, LEASE};
+use super::targets::read_actions;
 use crate::campaign::case_file::{
-    CaseFileError, Scale, Table, read_action, table, tables, variant, write_action, write_table,
+    CaseFileError, Scale, Table, table, tables, variant, write_action, write_table,
 };
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -62,8 +63,8 @@ pub(super) fn is_one(text: &str) -> bool {
     text.lines().any(|line| line.trim_start().starts_with("[[session"))
 }
 
-/// Reads a case, and the options of its adapter.
-pub(super) fn read(text: &str) -> Result<(Case, Table), CaseFileError> {
+/// Reads a case for this many servers, and the options of its adapter.
+pub(super) fn read(text: &str, servers: usize) -> Result<(Case, Table), CaseFileError> {
     crate::secrets::known().add_file(text);
     let mut top: Table = toml::from_str(text)?;
     let lease = top.remove("lease").ok_or(CaseFileError::MissingLease)?;
@@ -76,7 +77,8 @@ pub(super) fn read(text: &str) -> Result<(Case, Table), CaseFileError> {
     let options = options.map_err(|_| CaseFileError::value("options", "a table"))?;
     let mut sessions = Vec::new();
     for (number, session) in (1..).zip(tables(&mut top, "session")?) {
-        sessions.push(read_session(session, lease).map_err(|why| why.in_table("session", number))?);
+        let session = read_session(session, lease, servers);
+        sessions.push(session.map_err(|why| why.in_table("session", number))?);
     }
     if let Some(quiet) = top.get_mut("quiet") {
         *quiet = lease.read("quiet", quiet)?;
@@ -102,7 +104,7 @@ fn parse<T: serde::de::DeserializeOwned>(value: Value) -> Result<T, CaseFileErro
     })
 }
 
-fn read_session(mut session: Table, lease: Scale) -> Result<Value, CaseFileError> {
+fn read_session(mut session: Table, lease: Scale, servers: usize) -> Result<Value, CaseFileError> {
     for (key, value) in session.iter_mut().filter(|(key, _)| DURATIONS.contains(&key.as_str())) {
         *value = lease.read(key, value)?;
     }
@@ -115,13 +117,16 @@ fn read_session(mut session: Table, lease: Scale) -> Result<Value, CaseFileError
     }
     let mut faults = Vec::new();
     for (number, fault) in (1..).zip(tables(&mut session, "fault")?) {
-        faults.push(read_fault(fault, lease).map_err(|why| why.in_table("fault", number))?);
+        faults.extend(
+            read_fault(fault, lease, servers).map_err(|why| why.in_table("fault", number))?,
+        );
     }
     session.insert("faults".to_owned(), faults.into());
     parse::<super::case::Session>(session.clone().into()).map(|_| session.into())
 }
 
-fn read_fault(mut fault: Table, lease: Scale) -> Result<Value, CaseFileError> {
+/// Returns one fault for each server of its target.
+fn read_fault(mut fault: Table, lease: Scale, servers: usize) -> Result<Vec<Value>, CaseFileError> {
     let mut when = table(fault.remove("when").unwrap_or_default());
     let (Some(phase), 1, 1) = (when.remove("during"), when.len(), fault.len()) else {
         let keys = "`when = { during = PHASE, ... }` with one of `request`, `reply` and `after`";
@@ -135,9 +140,11 @@ fn read_fault(mut fault: Table, lease: Scale) -> Result<Value, CaseFileError> {
         }
         _ => {}
     }
-    let action = read_action(fault, lease)?;
-    let fault = json!({ "phase": phase, "trigger": when, "action": action });
-    parse::<super::case::Fault>(fault.clone()).map(|_| fault)
+    let timed = |action| {
+        let fault = json!({ "phase": phase, "trigger": when, "action": action });
+        parse::<super::case::Fault>(fault.clone()).map(|_| fault)
+    };
+    read_actions(fault, lease, servers)?.into_iter().map(timed).collect()
 }
 
 #[cfg(test)]
@@ -208,8 +215,31 @@ pause = { for = "2400ms" }
         cases.push(Case::new(lease, vec![elected]));
         for case in cases {
             let options = table(json!({ "bug": "x" }));
-            assert_eq!(read(&write(&case, &options)).unwrap(), (case, options));
+            assert_eq!(read(&write(&case, &options), 3).unwrap(), (case, options));
         }
+    }
+
+    #[test]
+    fn a_group_stands_for_a_fault_of_each_of_its_servers() {
+        use Server::{AfterLeader, At, Leader};
+        for (target, expected) in [
+            ("servers", &[At(0), At(1), At(2), At(3), At(4)][..]),
+            ("majority", &[At(0), At(1), At(2)]),
+            ("minority", &[At(3), At(4)]),
+            ("followers", &[1, 2, 3, 4].map(AfterLeader)),
+            ("leader-minority", &[Leader, AfterLeader(1)]),
+            ("other-majority", &[2, 3, 4].map(AfterLeader)),
+            ("leader-majority", &[Leader, AfterLeader(1), AfterLeader(2)]),
+            ("other-minority", &[3, 4].map(AfterLeader)),
+            ("s2", &[At(1)]),
+        ] {
+            let file = FILE.replace("{ for", &format!("{{ target = '{target}', for"));
+            let actions = Vec::from_iter(read(&file, 5).unwrap().0.faults().map(|it| it.action));
+            let expected = Vec::from_iter(expected.iter().map(|it| Action::PauseServer(*it, 1200)));
+            assert_eq!(actions, expected, "{target}");
+        }
+        let subject = FILE.replace("{ for", "{ target = 'subject', for");
+        assert_eq!(read(&subject, 5).unwrap(), read(FILE, 5).unwrap());
     }
 
     #[test]
@@ -223,16 +253,17 @@ pause = { for = "2400ms" }
             ),
             (
                 "{ for",
-                "{ target = 'servers', for",
-                "session 1: fault 1: `target` is \"servers\", but must be one of: leader,",
+                "{ target = 'holder', for",
+                "session 1: fault 1: `target` is \"holder\", but must be one of: subject, leader,",
             ),
+            ("{ for", "{ target = 'minority', for", "session 1: fault 1: `minority` selects none"),
             ("\"2400ms\"", "2400", "session 1: fault 1: `for` must be a duration"),
             ("reply = 2", "reply = 0", "session 1: fault 1: `reply` counts from 1"),
             ("client = 1", "client = 0", "session 1: `client` counts from 1"),
             ("hold", "hlod", "session 1: unknown field `hlod`"),
             ("\"2s\"", "\"0s\"", "`lease` must be positive"),
         ] {
-            let why = read(&FILE.replace(right, wrong)).unwrap_err().to_string();
+            let why = read(&FILE.replace(right, wrong), 1).unwrap_err().to_string();
             assert!(why.starts_with(expected), "{why}");
         }
     }

@@ -51,7 +51,7 @@ pub(super) fn with_sources(runner: &Runner<'_>, run: &Run) -> Run {
 }
 
 /// Repeats a run to see what its servers did among themselves.
-fn server_side(runner: &Runner<'_>, run: &Run) -> Option<ServerSide> {
+pub(super) fn server_side(runner: &Runner<'_>, run: &Run) -> Option<ServerSide> {
     let mut case = run.case.clone();
     case.control.shows_servers = true;
     let history = runner.execute(case).ok()?.history;

@@ -4,6 +4,7 @@ use super::environment::VirtualEnvironment;
 use super::leader::LEADS_TIMEOUT;
 use super::library::VirtualLibrary;
 use super::scripted::ScriptedEnvironment as _;
+use crate::library_test::Script;
 use crate::unsupported::unsupported_in_virtual_time;
 use locklab_contract::application::Arrivals;
 use locklab_contract::contract::{Assumption, Guarantee, Promise, Semantics};
@@ -20,6 +21,7 @@ use locklab_scenarios::scenario::Scenario;
 use locklab_sim::fault::{Crash, DiskLoss, Fault, FaultAction, FaultSpec};
 use locklab_sim::{Recording, RunOutcome, Schedule, runs_are_stopped};
 use locklab_virtual_time::{Call, Config, first_difference};
+use std::collections::BTreeSet;
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
@@ -36,6 +38,7 @@ pub(super) struct LibraryLock {
     lease: Duration,
     /// The crash faults of the scenario.
     crashes: Vec<Crash>,
+    is_scripted: bool,
 }
 
 /// One execution of a scenario.
@@ -76,7 +79,7 @@ impl LibraryLock {
             _ => None,
         });
         let lease = scenario.lock.lease_or_default();
-        Self { library, lease, crashes: crashes.collect() }
+        Self { library, lease, crashes: crashes.collect(), is_scripted: scenario.script.is_some() }
     }
 
     /// What a promise must also assume on TCP and on these servers.
@@ -176,6 +179,9 @@ impl AnyLock for LibraryLock {
     }
 
     fn promises(&self) -> Vec<Promise> {
+        if self.is_scripted {
+            return Vec::new();
+        }
         let layout = &self.library.layout;
         let declaration = self.library.declaration;
         let mut promises =
@@ -210,11 +216,23 @@ impl AnyLock for LibraryLock {
             return outcome;
         }
         let report_traffic = !matches!(record, Recording::Nothing);
-        let config = Config { seed, report_traffic, ..Config::default() };
-        let Execution { mut outcome, error, .. } = self.execute(scenario, config, has_backoff);
         let warn = |problem: &str| {
             self.library.warn_once(&format!("in {}, seed {seed}", scenario.name), problem);
         };
+        if let Some(script) = Script::of(scenario, &self.library) {
+            let mut outcome = empty_outcome(self.semantics(), &scenario.plan(), seed);
+            if let Err(error) = script.run(&mut outcome, report_traffic) {
+                let message = error.to_string();
+                mark_inconclusive(&mut outcome, message.lines().next().unwrap_or_default());
+                if !runs_are_stopped() {
+                    warn(&message);
+                }
+            }
+            record.stream_trace_of(&mut outcome);
+            return outcome;
+        }
+        let config = Config { seed, report_traffic, ..Config::default() };
+        let Execution { mut outcome, error, .. } = self.execute(scenario, config, has_backoff);
         if let Some(error) = error {
             let message = error.to_string();
             let summary = message.lines().next().unwrap_or_default();
@@ -248,6 +266,11 @@ impl AnyLock for LibraryLock {
         (self.run(scenario, seed, record), self.schedule(scenario, seed))
     }
 
+    fn excused(&self, scenario: &Scenario, seed: u64) -> BTreeSet<Guarantee> {
+        let script = Script::of(scenario, &self.library);
+        script.and_then(|it| it.excused(seed).ok()).unwrap_or_default()
+    }
+
     fn host(&self) -> hosted::Host {
         hosted::Host::VirtualTime
     }
@@ -257,6 +280,9 @@ impl AnyLock for LibraryLock {
     }
 
     fn unsupported_setting(&self, scenario: &Scenario) -> Option<String> {
+        if let Some(script) = Script::of(scenario, &self.library) {
+            return script.why_unfit();
+        }
         let skews_clocks = |fault: &Fault| {
             let harm = fault.kind.harm();
             !harm.clocks_jump_by.is_zero() || harm.rate_error_percent > 0

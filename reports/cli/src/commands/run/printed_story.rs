@@ -30,7 +30,8 @@ impl Run {
         let scenario = pair.scenario;
         let title = format!("{} in {}, seed {}", pair.name, scenario.name, run.outcome().seed);
         let mut page = format!("{}\n", terminal.paint(TextStyle::Bold, &title));
-        let storage = storage_line(scenario.fencing, pair.lock.semantics().fenced).to_owned();
+        let storage = storage_line(scenario.fencing, pair.lock.semantics().fenced);
+        let storage = if scenario.script.is_none() { storage } else { "" }.to_owned();
         let peers = if pair.lock.servers() == 0 { NO_SERVERS } else { "" }.to_owned();
         let about = &scenario.about;
         let source = &scenario.source;

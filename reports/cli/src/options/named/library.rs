@@ -11,6 +11,7 @@ mod used;
 pub(crate) use open::{Use, find_library, new_site, open_application, open_library};
 
 use crate::error::CliError;
+use crate::input::read_toml;
 use crate::options::adapter::{self, AdapterOptions, OptionMap};
 use crate::options::named;
 use crate::output;
@@ -105,6 +106,13 @@ pub(super) fn scenario(name: &str) -> Option<Scenario> {
     locklab_real::scenario(name).ok()
 }
 
+/// The scenario of a file with `[[session]]`; `None` for any other path.
+pub(super) fn scripted_scenario(path: &Path) -> Result<Option<Scenario>, CliError> {
+    // A pipe can be read only once.
+    let text = path.is_file().then(|| read_toml(path).ok()).flatten();
+    text.map_or(Ok(None), |text| open::scripted_scenario(path, &text))
+}
+
 impl LibraryOptions {
     pub(crate) fn is_given(&self) -> bool {
         !self.adapter.is_empty() || !self.options().is_empty()
@@ -154,8 +162,14 @@ impl LibraryOptions {
         self.add_to(registry, &libraries)
     }
 
-    /// The one lock of a command: the named one, or the library of `--adapter`.
-    pub(crate) fn select_one(&self, name: Option<&str>) -> Result<Registry, CliError> {
+    /// The one lock of a command: the named one, or the library of `--adapter`. `--option`
+    /// overrides `options`, which apply only to a library.
+    pub(crate) fn select_one(
+        &self,
+        name: Option<&str>,
+        mut options: OptionMap,
+    ) -> Result<Registry, CliError> {
+        options.extend(self.options());
         if self.adapter.len() > 1 {
             return Err(CliError::asked("`--adapter` is given twice; `compare` runs several"));
         }
@@ -165,7 +179,7 @@ impl LibraryOptions {
         }
         match name {
             Some(name) if !is_library(name) => self.add_to(named::only(name)?, &[]),
-            _ => self.add_to(Registry::empty(), name.map(str::to_owned).as_slice()),
+            _ => self.add_with(Registry::empty(), name.map(str::to_owned).as_slice(), &options),
         }
     }
 
@@ -293,7 +307,11 @@ pub(crate) fn warn_of_changes(recorded: &Programs, current: &Programs) {
 /// Adapters need Unix processes.
 #[cfg(not(unix))]
 mod open {
-    use super::{CliError, OptionMap, Programs, Registry};
+    use super::{CliError, OptionMap, Path, Programs, Registry, Scenario};
+
+    pub(super) fn scripted_scenario(_: &Path, _: &str) -> Result<Option<Scenario>, CliError> {
+        Ok(None)
+    }
 
     pub(super) fn by_arguments(
         _: Registry,

@@ -212,6 +212,7 @@ impl Driver<'_> {
             return;
         }
         self.history.elections.push(self.now());
+        self.history.leaders.push((self.now(), leader));
         self.log(Entry::Fault(leader.to_string(), "is now the leader".to_owned()));
         for index in self.first_live..self.actors.len() {
             for number in 0..self.actors[index].session.faults.len() {

@@ -14,6 +14,7 @@ use locklab_scenarios::any_lock::Programs;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::replay_commands::ReplayCommands;
+use locklab_scenarios::scenario::Scenario;
 use locklab_text::visible::visible;
 use std::path::Path;
 use std::time::Duration;
@@ -33,6 +34,12 @@ pub(super) fn by_arguments(
         )));
     }
     Ok(library.add_to(registry))
+}
+
+/// The scenario of a file with this text, if that is scripted.
+pub(super) fn scripted_scenario(path: &Path, text: &str) -> Result<Option<Scenario>, CliError> {
+    let scenario = real::library_test::scripted_scenario(path, text).transpose();
+    scenario.map_err(|why| CliError::unfit("a scripted scenario", path, &why))
 }
 
 /// Reads an adapter and its server configuration.
