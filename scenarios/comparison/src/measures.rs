@@ -123,7 +123,8 @@ impl MeasureRow {
             acquire_latency_of_runs: LatencyRanges::of(runs),
             availability_permille: availability.map(Estimate::at_most_whole),
             messages_per_grant_milli: sums(|run| (run.messages, run.grants)),
-            disk_writes_per_grant_milli: sums(|run| (run.disk_writes, run.grants)),
+            disk_writes_per_grant_milli: sums(|run| (run.disk_writes.unwrap_or(0), run.grants))
+                .filter(|_| runs.values().all(|run| run.disk_writes.is_some())),
             rejected_stale: sum(|run| run.rejected_stale),
             lost_updates_permille: share(&updates).filter(|_| sum(|run| run.updates.lost) > 0),
             jobs: JobCounts {

@@ -47,7 +47,8 @@ impl RealResults {
             let place =
                 position(&mut self.scenarios, |one| one.name == scenario.name, || scenario.clone());
             let pair = self.pairs.entry((lock, place)).or_default();
-            pair.totals = std::mem::take(&mut pair.totals).merge(Totals::of(outcome.clone()));
+            pair.totals =
+                std::mem::take(&mut pair.totals).merge(Totals::of_hidden_servers(outcome.clone()));
             let was = as_it_was(scenario, run.stood_still);
             let promises = run.lock.promises.iter();
             let kept = promises.filter(|promise| promise::inside(promise, &was).is_ok());

@@ -14,6 +14,7 @@ use crate::scenario::{ExpectedVerdict, Scenario};
 use locklab_contract::contract::Guarantee;
 use locklab_sim::{Recording, RunOutcome};
 use serde::{Deserialize, Serialize};
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What is known about the cause of a violation, in order of increasing severity.
@@ -33,7 +34,13 @@ impl Totals {
     /// Creates the totals of a run that can be repeated, and tests the excuse of each violation.
     pub fn examined(lock: &dyn AnyLock, scenario: &Scenario, outcome: RunOutcome) -> Self {
         let seed = outcome.seed;
-        let mut totals = Self::of(outcome);
+        let mut totals = match lock.host().sees_servers() {
+            true => Self::of(outcome),
+            false => Self::of_hidden_servers(outcome),
+        };
+        if scenario.script.is_some() {
+            return totals.of_script(|| lock.excused(scenario, seed));
+        }
         let mut controls = BTreeMap::new();
         let mut persists = |guarantee: Guarantee, removed: BTreeSet<usize>| {
             let control = controls.entry(removed).or_insert_with_key(|removed| {
@@ -63,6 +70,17 @@ impl Totals {
             }
         }
         totals
+    }
+
+    /// A script has no promises, because its host excuses each violation separately.
+    fn of_script(mut self, excused: impl FnOnce() -> BTreeSet<Guarantee>) -> Self {
+        let excused = LazyCell::new(excused);
+        for (guarantee, counts) in &mut self.guarantees {
+            if counts.broken > 0 && !excused.contains(guarantee) {
+                counts.first_cause = Cause::NotTheFault;
+            }
+        }
+        self
     }
 }
 

@@ -36,8 +36,8 @@ pub struct RunCounts {
     pub heartbeats: u64,
     /// The number of critical sections that were aborted because their lock was lost.
     pub aborted: u64,
-    /// The number of disk writes that the servers made.
-    pub disk_writes: u64,
+    /// The number of disk writes that the servers made; `None` if the host cannot see them.
+    pub disk_writes: Option<u64>,
     /// The number of times that the servers synced their disks.
     pub syncs: u64,
     /// The number of operations that the storage rejected because of a stale token.
@@ -90,7 +90,7 @@ impl PooledMeasures {
             messages: measures.messages,
             heartbeats: measures.heartbeats,
             aborted: measures.aborted,
-            disk_writes: measures.disk_writes,
+            disk_writes: Some(measures.disk_writes),
             syncs: measures.syncs,
             rejected_stale: measures.rejected_stale,
             updates: measures.updates,

@@ -63,6 +63,13 @@ impl Totals {
         Self { missing: 0, guarantees, reached, measures }
     }
 
+    /// As [`of`](Self::of), for a host that cannot see inside servers.
+    pub fn of_hidden_servers(outcome: RunOutcome) -> Self {
+        let mut totals = Self::of(outcome);
+        totals.measures.runs.values_mut().for_each(|run| run.disk_writes = None);
+        totals
+    }
+
     /// Creates the totals of a requested run that was not executed.
     pub fn of_missing() -> Self {
         Self { missing: 1, ..Self::default() }

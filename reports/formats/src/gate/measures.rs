@@ -19,6 +19,13 @@ pub(super) fn difference(
         |why| BaselineChange::of(&pair.was.protocol, &pair.was.scenario, metric.name(), why);
     let runs = pair.runs();
     let Some(is) = metric.of(pair.is) else {
+        // An older baseline has 0 for the disk writes that Locklab cannot see.
+        if metric == GatedMeasure::DiskWrites
+            && was.value == 0
+            && pair.is.by_run.disk_writes.is_empty()
+        {
+            return None;
+        }
         // The baseline had a value in one run at least, and in six if a quantile has an interval.
         let hits = if metric.is_quantile() && was.within.is_some() { runs.0.min(6) } else { 1 };
         let p_value = Rate { hits, runs: runs.0 }.p_value_above(Rate { hits: 0, runs: runs.1 });

@@ -55,6 +55,6 @@ fn repeats(longer: &ReportRuns, runs: &ReportRuns) -> bool {
     longer.seed.starts_with(&runs.seed)
         && longer.waited.starts_with(&runs.waited)
         && longer.messages.starts_with(&runs.messages)
-        && longer.disk_writes.starts_with(&runs.disk_writes)
+        && longer.disk_writes.iter().zip(&runs.disk_writes).all(|(new, old)| new == old)
         && longer.broken.starts_with(&runs.broken)
 }

@@ -43,7 +43,7 @@ pub struct ReportMeasures {
     pub availability_permille: Option<Amount>,
     /// Messages per grant, in thousandths; `null` without a grant.
     pub messages_per_grant_permille: Option<Amount>,
-    /// Disk writes per grant, in thousandths; `null` without a grant.
+    /// Disk writes per grant, in thousandths; `null` without a grant, and for real servers.
     pub disk_writes_per_grant_permille: Option<Amount>,
     /// The number of operations that the storage rejected because of a stale token.
     pub rejected_stale: u64,
@@ -162,7 +162,7 @@ pub struct ReportRuns {
     /// The number of critical sections that were aborted because their lock was lost; omitted if none was.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub aborted: Vec<u64>,
-    /// The number of disk writes that the servers made.
+    /// The number of disk writes that the servers made; empty if Locklab cannot see them.
     pub disk_writes: Vec<u64>,
     /// The number of server disk syncs; omitted if there were none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -261,7 +261,8 @@ impl From<&BTreeMap<u64, RunCounts>> for ReportRuns {
             messages: runs.values().map(|run| run.messages).collect(),
             heartbeats: unless_zero(runs.values().map(|run| run.heartbeats)),
             aborted: unless_zero(runs.values().map(|run| run.aborted)),
-            disk_writes: runs.values().map(|run| run.disk_writes).collect(),
+            disk_writes: Option::from_iter(runs.values().map(|run| run.disk_writes))
+                .unwrap_or_default(),
             syncs: unless_zero(runs.values().map(|run| run.syncs)),
             rejected_stale: runs.values().map(|run| run.rejected_stale).collect(),
             updates: unless_zero(runs.values().map(|run| run.updates.made)),
@@ -370,18 +371,18 @@ impl ReportRuns {
     /// The runs by their seeds; `None` if the columns differ in length or a seed is there twice.
     fn runs(&self) -> Result<Option<BTreeMap<u64, RunCounts>>, ReadError> {
         let rows = self.seed.len();
-        let numbers = [
-            &self.grants,
-            &self.messages,
-            &self.disk_writes,
-            &self.rejected_stale,
-            &self.served,
-            &self.waited,
-        ];
+        let numbers =
+            [&self.grants, &self.messages, &self.rejected_stale, &self.served, &self.waited];
         let others = [self.latency.len(), self.recovery.len(), self.broken.len()];
         let mut lengths = numbers.iter().map(|column| column.len()).chain(others);
-        let optional =
-            [&self.syncs, &self.updates, &self.lost_updates, &self.heartbeats, &self.aborted];
+        let optional = [
+            &self.disk_writes,
+            &self.syncs,
+            &self.updates,
+            &self.lost_updates,
+            &self.heartbeats,
+            &self.aborted,
+        ];
         let optional = optional.map(Vec::len).into_iter().chain([self.jobs.len()]);
         let mut left_out = optional.filter(|length| *length > 0);
         if !lengths.all(|length| length == rows) || !left_out.all(|length| length == rows) {
@@ -393,7 +394,7 @@ impl ReportRuns {
             let names = self.broken[row].iter();
             let broken: Result<BTreeSet<Guarantee>, ReadError> =
                 names.map(|name| guarantee(name)).collect();
-            let [grants, messages, disk_writes, rejected_stale, served, waited] =
+            let [grants, messages, rejected_stale, served, waited] =
                 numbers.map(|column| column[row]);
             let number = |column: &[u64]| column.get(row).copied().unwrap_or_default();
             let (due, run, run_again) = self.jobs.get(row).copied().unwrap_or_default();
@@ -402,7 +403,7 @@ impl ReportRuns {
                 messages,
                 heartbeats: number(&self.heartbeats),
                 aborted: number(&self.aborted),
-                disk_writes,
+                disk_writes: self.disk_writes.get(row).copied(),
                 syncs: number(&self.syncs),
                 rejected_stale,
                 updates: Updates { made: number(&self.updates), lost: number(&self.lost_updates) },

@@ -125,6 +125,9 @@ fn calls(record: &Record, lock: LockId) -> Vec<(Time, Event)> {
         events.extend(call.answered.map(|at| (at, result.into())));
     }
     let loss = record.reported_loss().filter(|(_, call)| *call != Some(CallKind::Release));
-    events.extend(loss.map(|(at, _)| (at, LockEvent::Lost { lock }.into())));
+    // A release can begin at the instant of the check that reports the loss.
+    let release = events.iter().position(|it| it.1 == WorkEvent::Releases { lock }.into());
+    let place = release.unwrap_or(events.len());
+    events.splice(place..place, loss.map(|(at, _)| (at, LockEvent::Lost { lock }.into())));
     events
 }
