@@ -239,6 +239,17 @@ impl Case {
         self.sessions.iter().flat_map(|session| &session.faults)
     }
 
+    /// Its faults in words, such as "a pause of 2 s and a crash (2 times)".
+    pub(super) fn describe_faults(&self) -> String {
+        let tick = workload::Case::tick(self);
+        let names = Vec::from_iter(self.faults().map(|it| it.action.name(tick)));
+        let counted = names.chunk_by(|one, other| one == other).map(|same| match same {
+            [name] => name.clone(),
+            _ => format!("{} ({} times)", same[0], same.len()),
+        });
+        if names.is_empty() { "no fault".to_owned() } else { Vec::from_iter(counted).join(" and ") }
+    }
+
     pub(super) fn has_fault(&self, kind: &str) -> bool {
         self.faults().any(|fault| fault.action.kind() == kind)
     }

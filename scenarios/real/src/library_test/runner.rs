@@ -17,7 +17,7 @@ use super::simplify::simplifications;
 use super::sources::with_sources;
 use crate::adapter::Lack;
 use crate::campaign::shrink::Shrunk;
-use crate::campaign::workload::{self, Case as _, Summary, Witness};
+use crate::campaign::workload::{self, Summary, Witness};
 use crate::virtual_time::scripted::{Conditions, ScriptedEnvironment};
 use crate::wall_clock::WallClockLibrary;
 use crate::{Adapter, VirtualLibrary};
@@ -300,8 +300,9 @@ impl workload::Runner for Runner<'_> {
         let (run, violation) = (with_sources(self, &simplest.run), simplest.violation.clone());
         let (mut finding, artifact) = self.describe(&Witness { run, violation });
         if shortest.case() != simplest.case() {
-            let names = shortest.case().faults().map(|it| it.action.name(shortest.case().tick()));
-            finding.summary += &format!("; it takes only {}", Vec::from_iter(names).join(" and "));
+            let faults = shortest.case().describe_faults();
+            finding.summary +=
+                &format!("; the faults can be shorter than in the story: it takes only {faults}");
         }
         (finding, artifact)
     }

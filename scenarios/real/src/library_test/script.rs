@@ -14,7 +14,7 @@ use super::sources::server_side;
 use super::trace::trace;
 use crate::VirtualLibrary;
 use crate::campaign::CaseFileError;
-use crate::campaign::workload::{Case as _, Runner as _};
+use crate::campaign::workload::Runner as _;
 use locklab_contract::contract::{Fencing, Guarantee};
 use locklab_contract::goal::Goal;
 use locklab_core::spec::Verdict;
@@ -147,11 +147,8 @@ pub fn scripted_scenario(file: &Path, text: &str) -> Option<Result<Scenario, Cas
 }
 
 fn scenario_of(case: &Case, script: String) -> Scenario {
-    let mut faults = Vec::from_iter(case.faults().map(|it| it.action.name(case.tick())));
-    faults.dedup();
-    let faults = if faults.is_empty() { "no fault".to_owned() } else { faults.join(" and ") };
     Scenario {
-        about: format!("Scripted sessions with {faults}."),
+        about: format!("Scripted sessions with {}.", case.describe_faults()),
         clients: case.sessions.iter().map(|it| it.client + 1).max().unwrap_or(1),
         fencing: Fencing::None,
         script: Some(script),

@@ -30,6 +30,15 @@ impl<'a> Checker<'a> {
         of_class(before).filter(|_| before > hold.granted).or(Some(excuse))
     }
 
+    /// True if the lease is still fresh at `at`, and only the user's own servers have failed. Their
+    /// outage can make a renewal fail, but cannot make such a lease expire.
+    pub(super) fn outlasts_servers(&self, hold: &Hold<'a>, at: Time) -> bool {
+        self.history.has_own_servers
+            && self.profile.class() == LockClass::RenewedLease
+            && at < self.earliest_grant(hold) + self.history.lease / 2
+            && self.faults(hold, at).iter().all(|fault| fault.client().is_none())
+    }
+
     /// A fixed lease lasts from its grant or its last extension, whatever happens to the holder.
     fn fixed_lease(&self, hold: &Hold<'a>, at: Time) -> Option<Excuse> {
         let calls = self.confirmations(hold).filter(|call| call.answered <= Some(at));

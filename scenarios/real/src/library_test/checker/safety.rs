@@ -1,7 +1,7 @@
 //! Mutual exclusion and the order of fencing tokens.
 
 use super::holds::Hold;
-use super::{Checker, REACTION, Verdict, Violation};
+use super::{Assumption, Checker, REACTION, Verdict, Violation};
 use crate::library_test::case::Action;
 use crate::library_test::history::{CallKind, Outcome};
 use locklab_driver::declaration::LockClass;
@@ -36,7 +36,10 @@ impl<'a> Checker<'a> {
         violation.late_extension = self.late_extension(victim, at);
         // A grant that was reported late may have preceded the victim's.
         let may_be_stale = permits > 1 || hold.asked <= since && !self.has_displaced(hold, victim);
-        let excuse = self.excuse(victim, at).or(self.excuse(hold, at).filter(|_| may_be_stale));
+        let is_fresh = self.outlasts_servers(victim, at);
+        let excuse = self.excuse(victim, at);
+        let excuse = excuse.filter(|it| !is_fresh || it.0 != Assumption::ShortInterruptions);
+        let excuse = excuse.or(self.excuse(hold, at).filter(|_| may_be_stale));
         if excuse.is_some() {
             return Some(violation.excused_by(excuse));
         }
@@ -44,6 +47,7 @@ impl<'a> Checker<'a> {
         let mut others =
             faults.iter().filter(|it| !matches!(it.action, Action::JumpServerClock(..)));
         let is_renewal_hit = self.profile.class() == LockClass::RenewedLease
+            && !is_fresh
             && others.any(|fault| !self.was_served(victim, fault, at));
         if let Some(cause) = self.blame_servers(victim, at).filter(|_| !is_renewal_hit) {
             violation.cause = Some(cause);
