@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Tests the example service on openraft: the correct one passes, and one that does not sync fails.
+# Tests the example service on openraft: the correct one passes, and one that does not sync fails and can be debugged.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
 need_virtual_time
+need gdb
 root=$PWD
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
@@ -31,5 +32,21 @@ cargo build --locked --quiet --package lease-service
 if ./faults > log 2>&1 || ! grep --quiet 'after power loss' log; then
     cat log
     echo "the missing sync was not found" >&2
+    exit 1
+fi
+
+# The saved failure stops for gdb, which sees the server's frames and reaches a breakpoint in it.
+LOCKLAB_GDB=s2@0.2s timeout 300 ./faults > log 2>&1 &
+replay=$!
+until commands=$(grep --only-matching '/.*\.gdb$' log); do
+    kill -0 $replay || { cat log && exit 1; }
+    sleep 0.2
+done
+gdb -q -batch -x "$commands" -ex bt -ex 'break lease_server::disk::append' -ex continue -ex detach > session 2>&1 || true
+wait $replay || true
+# A story has the servers' side only if the run under gdb was identical to the first.
+if ! grep --quiet 'in lease_server::main' session || ! grep --quiet 'Breakpoint 1, ' session || ! grep --quiet 'had not synced' log; then
+    cat session log
+    echo "the recipe for gdb does not work" >&2
     exit 1
 fi

@@ -13,7 +13,8 @@ mod abi {
 const SOURCES: [&str; 8] =
     ["gate", "channel", "native", "shortcut", "clock", "threads", "trap", "loader"];
 
-const FLAGS: &str = "-std=gnu23 -O2 -Wall -Wextra -Werror -static-pie -fPIE -nostdlib \
+/// `-g1` lets a debugger unwind from the shim into the program, and changes nothing that is loaded.
+const FLAGS: &str = "-std=gnu23 -O2 -g1 -Wall -Wextra -Werror -static-pie -fPIE -nostdlib \
     -ffreestanding -fno-stack-protector -fcf-protection=none -fno-strict-aliasing \
     -fno-asynchronous-unwind-tables -U_FORTIFY_SOURCE -Wl,-z,noexecstack -Wl,--build-id=none";
 

@@ -8,6 +8,7 @@
 mod callers;
 mod checks;
 mod cluster;
+mod debugger;
 mod environment;
 mod failover;
 mod group;

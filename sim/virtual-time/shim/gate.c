@@ -12,7 +12,7 @@ extern char gate_start[], gate_end[];
 greg_t gate_resume_address;
 
 __asm__(".text\n"
-        ".globl raw_syscall, raw_clone, gate_sigreturn, gate_syscall_and_resume\n"
+        ".globl raw_syscall, raw_clone, __restore_rt, gate_syscall_and_resume\n"
         ".globl jump_to_registers, _start\n"
         "gate_start:\n"
 
@@ -33,7 +33,7 @@ __asm__(".text\n"
         "1:and $-16, %rsp; mov %r12, %rdi\n"
         "  call *%rbx\n"
 
-        "gate_sigreturn:\n"
+        "__restore_rt:\n"
         "  mov $15, %eax\n"
         "  syscall\n"
 

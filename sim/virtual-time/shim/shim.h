@@ -37,7 +37,8 @@ struct call {
 /* gate.c: the only instructions from which a system call reaches the kernel. */
 long raw_syscall(long number, long a, long b, long c, long d, long e, long f);
 long raw_clone(long flags, void *stack, long tls, void (*start)(void *), void *argument);
-void gate_sigreturn(void);
+/* Debuggers recognise the frame of a signal by this symbol. */
+void gate_sigreturn(void) __asm__("__restore_rt");
 void gate_syscall_and_resume(void);
 extern greg_t gate_resume_address;
 _Noreturn void jump_to_registers(const greg_t *registers);

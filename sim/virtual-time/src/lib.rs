@@ -49,7 +49,7 @@ pub use event::{
 pub use locklab_contract::time::Time;
 pub use locklab_sim::clock::Clocks;
 pub use network::{Network, Packet, PacketKind};
-pub use platform::{Snapshot, World, addresses_are_random, probe};
+pub use platform::{Snapshot, World, addresses_are_random, is_held_by_debugger, probe};
 pub use trace::{Call, Difference, first_difference};
 
 /// What the wall clocks show at the start of a world, since 1970.

@@ -34,6 +34,10 @@ pub fn addresses_are_random() -> bool {
     false
 }
 
+pub fn is_held_by_debugger(_: u32) -> bool {
+    false
+}
+
 macro_rules! unreachable_methods {
     ($(fn $name:ident($this:ty $(, $argument:ty)*) $(-> $result:ty)?;)*) => {
         $(pub fn $name(self: $this $(, _: $argument)*) $(-> $result)? {
@@ -103,6 +107,7 @@ impl World {
         fn trace_hash(&Self) -> u64;
         fn calls(&Self) -> &[Call];
         fn files_read(&Self) -> Vec<PathBuf>;
+        fn real_process(&Self, NodeId) -> Option<u32>;
         fn clock_reads(&Self, NodeId) -> u64;
         fn wall_clock_reads(&Self, NodeId) -> u64;
         fn watch_wall_clock(&mut Self, NodeId, u64);

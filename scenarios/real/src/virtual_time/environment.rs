@@ -7,6 +7,7 @@ mod start;
 pub(super) use start::Template;
 
 use super::cluster::Cluster;
+use super::debugger::Breakpoint;
 use super::engine_error;
 use super::layout::Layout;
 use super::network::ScenarioNetwork;
@@ -59,6 +60,8 @@ pub(super) struct VirtualEnvironment {
     /// What each server had done with its disk at the last look. It is empty unless a story needs it.
     pub(super) disks: Vec<DiskActivity>,
     pub(super) disk_events: Vec<DiskEvent>,
+    /// Where it waits for a debugger, if it is the run of a story.
+    pub(super) breakpoint: Option<Breakpoint>,
     /// An error of a method that cannot return one. The next wait does.
     deferred_error: Option<RealError>,
 }

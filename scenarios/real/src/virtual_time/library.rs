@@ -1,5 +1,6 @@
 //! A library that is ready to run in virtual time, and its entry in a registry.
 
+use super::debugger::Breakpoint;
 use super::environment::VirtualEnvironment;
 use super::layout::Layout;
 use super::lock::LibraryLock;
@@ -160,6 +161,7 @@ impl VirtualLibrary {
         let folders = site.folders(site.folder_of(&adapter)?, false)?;
         let built = Epoch::now();
         let layout = Arc::new(Layout::new(adapter, recipe, folders));
+        Breakpoint::requested(&layout)?;
         let start = || {
             let (workers, snapshots) =
                 (Workers::new(Arc::clone(&layout)), Snapshots::new(Arc::clone(&layout)));

@@ -2,6 +2,7 @@
 
 use super::VirtualLibrary;
 use super::callers::Callers;
+use super::debugger::Breakpoint;
 use super::environment::VirtualEnvironment;
 use super::rejections::{RejectionTrap, RequestKey};
 use super::workers::{COUNTED_SEEDS, RECURRING_STARTS, start_seed};
@@ -160,9 +161,11 @@ impl ScriptedEnvironment for VirtualEnvironment {
     fn show_servers(&mut self) {
         self.disks = self.disk_activities().collect();
         self.tracer.shows_servers = true;
+        self.breakpoint = Breakpoint::requested(&self.layout).ok().flatten();
     }
 
     fn take_disk_events(&mut self) -> Vec<DiskEvent> {
+        self.breakpoint.take().into_iter().for_each(Breakpoint::miss);
         std::mem::take(&mut self.disk_events)
     }
 

@@ -5,7 +5,7 @@
 //! is copied out and checked before it is used.
 
 use super::abi::*;
-use super::children::{Children, cpu_time};
+use super::children::{Children, cpu_time, is_held_by_debugger};
 use super::os::{SharedMemory, futex_wait, futex_wake};
 use super::spin::{STANDSTILL, SpinWatch};
 use crate::ExitStatus;
@@ -224,7 +224,9 @@ impl Guest<'_> {
                     self.running = None;
                 }
             }
-            idle = if used == last_cpu_time { idle + interval } else { Duration::ZERO };
+            let is_idle =
+                used == last_cpu_time && !is_held_by_debugger(self.real_pid.as_raw() as u32);
+            idle = if is_idle { idle + interval } else { Duration::ZERO };
             last_cpu_time = used;
             if idle > BLOCKED_TIMEOUT {
                 return Err(Lost::Blocked);

@@ -54,6 +54,12 @@ impl Drop for Children {
     }
 }
 
+/// Returns true if a debugger has stopped a process.
+pub fn is_held_by_debugger(pid: u32) -> bool {
+    let status = std::fs::read_to_string(format!("/proc/{pid}/status"));
+    status.is_ok_and(|it| it.contains("\nState:\tt"))
+}
+
 /// The CPU time that a process has used.
 pub(super) fn cpu_time(pid: Pid) -> Duration {
     clock_getcpuclockid(pid).and_then(|clock| clock.now()).map_or(Duration::ZERO, Duration::from)

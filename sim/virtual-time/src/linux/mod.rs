@@ -53,6 +53,7 @@ mod udp;
 mod wall_clock;
 mod world;
 
+pub use children::is_held_by_debugger;
 pub use probe::{addresses_are_random, probe};
 pub use snapshot::Snapshot;
 pub use world::World;

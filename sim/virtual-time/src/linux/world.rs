@@ -314,6 +314,13 @@ impl World {
         &self.kernel.commands[process.0 as usize].missing
     }
 
+    /// The real id of the newest process that runs on a node, for a debugger.
+    pub fn real_process(&self, node: NodeId) -> Option<u32> {
+        let running =
+            self.kernel.processes.values().filter(|it| it.node == node && it.exit_status.is_none());
+        running.max_by_key(|it| it.started).map(|it| it.real_pid.as_raw() as u32)
+    }
+
     /// How often the guests on a node have read a clock.
     pub fn clock_reads(&self, node: NodeId) -> u64 {
         self.kernel.nodes[node.0].clock_reads

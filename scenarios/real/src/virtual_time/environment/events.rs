@@ -19,7 +19,13 @@ impl VirtualEnvironment {
         let limit = self.cluster.next_deadline().map_or(deadline, |at| at.min(deadline));
         let limit = limit.max(self.world.now());
         let has_output = loop {
-            match self.world.run_until(limit, &mut self.network).map_err(engine_error)? {
+            let stop =
+                self.breakpoint.as_ref().map(|it| self.origin + it.after).filter(|at| *at < limit);
+            match self
+                .world
+                .run_until(stop.unwrap_or(limit), &mut self.network)
+                .map_err(engine_error)?
+            {
                 // Only traced runs see these, so they must not change when anything else happens.
                 Some(Event::Delivered(delivery)) => {
                     self.trace_disks();
@@ -39,7 +45,10 @@ impl VirtualEnvironment {
                     }
                 }
                 Some(event) => break self.handle(event)?,
-                None => break false,
+                None => match self.breakpoint.take_if(|_| stop.is_some()) {
+                    Some(breakpoint) => breakpoint.wait(&self.world, &self.layout)?,
+                    None => break false,
+                },
             }
         };
         self.cluster.poll(&mut self.world, notices)?;

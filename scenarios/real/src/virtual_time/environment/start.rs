@@ -147,6 +147,7 @@ impl VirtualEnvironment {
             stalls: BTreeMap::new(),
             disks: Vec::new(),
             disk_events: Vec::new(),
+            breakpoint: None,
             deferred_error: None,
         }
     }
