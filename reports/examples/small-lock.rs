@@ -261,7 +261,9 @@ impl Client {
         let connection = self.connection.as_mut()?;
         let mut line = String::new();
         let said = writeln!(connection.get_mut(), "{question}");
-        match said.and_then(|()| connection.read_line(&mut line)) {
+        let read = said.and_then(|()| connection.read_line(&mut line));
+        self.connection.take_if(|_| self.mistake == "connects-per-call");
+        match read {
             Ok(1..) => Some(line.trim().to_owned()),
             _ => {
                 self.connection = None;

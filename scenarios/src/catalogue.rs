@@ -18,6 +18,20 @@ use std::sync::LazyLock;
 /// Begins the names of the scenarios that are built for advice, and have no file.
 pub const DANGER_PREFIX: &str = "danger-";
 
+/// The scenarios that a library runs by default: faults that are common in production. Some
+/// have their files beside the adapters.
+pub const FOR_LIBRARIES: [&str; 9] = [
+    "calm",
+    "gc-pause-past-lease",
+    "holder-crash",
+    "server-restart",
+    "cut-both-ways",
+    "clock-jump-forward",
+    "connection-reset",
+    "pause-and-reset",
+    "operator-flush",
+];
+
 /// The file in a family's directory that lists its expected results in other scenarios.
 const EXCEPTIONS: &str = "exceptions.toml";
 

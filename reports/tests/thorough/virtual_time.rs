@@ -267,6 +267,18 @@ fn a_simulated_lock_runs_its_own_scenarios_beside_a_library() {
 }
 
 #[test]
+fn a_standard_fault_without_effect_is_not_tested_and_fails_only_if_nothing_else_ran() {
+    let project = Project::new("exec $0 adapter --mistake connects-per-call");
+    let compare = "compare --adapter small --seeds 1";
+    project.run(&format!("{compare} --scenario connection-reset"), 3);
+    project.run(&format!("{compare} --scenario connection-reset --scenario calm"), 0);
+    // The adapter's promise about pauses is wrong.
+    let table = project.run(compare, 1);
+    assert_contains(&table, &["Not tested for small@one", "no effect: ", "connection-reset"]);
+    assert!(!table.contains("INCOMPLETE"), "{table}");
+}
+
+#[test]
 #[ignore = "takes minutes; `.ci/release` runs it"]
 fn a_column_has_its_own_seeds_beside_a_library_and_the_gate_repeats_both() {
     let project = Project::plain();

@@ -81,9 +81,10 @@ pub fn is_a_stranger(lock: &str, scenario: &str) -> bool {
     let is_async = catalogue::ASYNC.iter().any(|(name, _)| *name == scenario);
     let is_danger = scenario.starts_with(catalogue::DANGER_PREFIX)
         && KnownLocks::of_program().get(lock).is_some();
+    let is_standard = catalogue::FOR_LIBRARIES.contains(&scenario);
     is_unpredicted(lock, scenario)
         || KnownLocks::builtin().get(lock).is_none()
-            && (is_async || is_danger || catalogue::contains(scenario))
+            && (is_async || is_danger || is_standard || catalogue::contains(scenario))
 }
 
 /// Returns true if a built-in scenario was written for other locks, numbers or settings.

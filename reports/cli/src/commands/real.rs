@@ -6,7 +6,6 @@ mod results;
 use crate::error::CliError;
 use crate::options::adapter::{self, AdapterOptions, lease};
 use crate::options::named;
-use crate::options::named::library::STANDARD_SCENARIOS;
 use crate::options::require::Require;
 use crate::output::report_files::OutputFiles;
 use crate::output::{self, Output, note};
@@ -17,6 +16,7 @@ use locklab_formats::exit::Exit;
 use locklab_real as host;
 use locklab_real::series::{MadeRun, RealTask, run_all};
 use locklab_real::{Adapter, RealOptions, Recipe, Site, scaled};
+use locklab_scenarios::catalogue::FOR_LIBRARIES;
 use locklab_scenarios::program;
 use locklab_scenarios::replay_commands::ReplayCommands;
 use locklab_scenarios::scenario::{LEASE, Scenario, place_of_setting};
@@ -204,7 +204,7 @@ impl Real {
                 }
             }
             let usual: &[&str] =
-                if position == 0 { &STANDARD_SCENARIOS } else { &OTHER_SERVER_SCENARIOS };
+                if position == 0 { &FOR_LIBRARIES } else { &OTHER_SERVER_SCENARIOS };
             let is_known_to = |name: &&str| match *name {
                 "leader-gone" => recipe.fails_over(),
                 "leader-gone-unreplicated" => recipe.fails_over() && recipe.has_links(),

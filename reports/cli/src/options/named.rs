@@ -122,7 +122,7 @@ pub(crate) fn scenarios(
 
 /// Returns the scenarios that any of these locks runs by default.
 fn default_scenarios(registry: &Registry) -> Result<Vec<Scenario>, CliError> {
-    let standard = if library::any_in(registry) { &library::STANDARD_SCENARIOS[..] } else { &[] };
+    let standard = if library::any_in(registry) { &catalogue::FOR_LIBRARIES[..] } else { &[] };
     let standard = standard.iter().map(|it| scenario(it, registry, &mut ReplayCommands::default()));
     let mut all = standard.collect::<Result<Vec<_>, _>>()?;
     let dangers =

@@ -38,7 +38,7 @@ pub(crate) fn default_pairs(
     for scenario in scenarios {
         let name = calls.call(&scenario.name);
         let case = cases.iter().find(|case| case.scenario.name == name);
-        let is_standard = name == COST || library::STANDARD_SCENARIOS.contains(&&*name);
+        let is_standard = name == COST || catalogue::FOR_LIBRARIES.contains(&&*name);
         let locks = locks.entries().iter().filter(|lock| match case {
             Some(case) => runs_case(lock, case),
             None if library::is_library(lock.name()) => is_standard,
@@ -51,7 +51,7 @@ pub(crate) fn default_pairs(
 
 /// Returns true for a default scenario of libraries that simulated locks do not run.
 fn is_only_for_libraries(scenario: &str) -> bool {
-    library::STANDARD_SCENARIOS.contains(&scenario) && !catalogue::contains(scenario)
+    catalogue::FOR_LIBRARIES.contains(&scenario) && !catalogue::contains(scenario)
 }
 
 /// Measures the limits of the simulated locks at the worst timing; `None` if there are none.

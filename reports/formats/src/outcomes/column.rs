@@ -1,8 +1,11 @@
 //! What a table knows about a lock besides its rows, and the sentences that report it.
 
 use super::OutcomeTable;
+use crate::tables::is_idle;
 use locklab_limits::advice::{Column, JobOutcome};
 use locklab_limits::wording::{duration, exact_duration, list};
+use locklab_scenarios::catalogue::FOR_LIBRARIES;
+use locklab_scenarios::judge::exercise::is_a_stranger;
 
 /// The time from a release to the next grant that deserves a warning.
 const SLOW_HANDOVER_MS: u64 = 5_000;
@@ -53,10 +56,24 @@ impl OutcomeTable<'_> {
         misfits.chain(self.columns().flat_map(|(_, column)| column.warnings.clone())).collect()
     }
 
-    /// Says what was left out or shortened to save time.
+    /// Names the common faults of production that had no effect on a user's lock.
+    fn idle_scenarios(&self, lock: &str) -> Option<String> {
+        let was_idle = |scenario: &&str| {
+            let cells = self.report.sampled();
+            let cells = cells.filter(|it| it.protocol == lock && it.scenario == *scenario);
+            is_a_stranger(lock, scenario) && is_idle(&Vec::from_iter(cells))
+        };
+        let idle = Vec::from_iter(FOR_LIBRARIES.into_iter().filter(was_idle));
+        (!idle.is_empty()).then(|| {
+            format!("Not tested for {lock}, on which the fault had no effect: {}.", list(idle))
+        })
+    }
+
+    /// Says what was not tested, or was left out or shortened to save time.
     pub(crate) fn shortcuts(&self) -> Vec<String> {
         let Some(searches) = self.searches else { return Vec::new() };
         let mut notes = searches.shortcuts.clone();
+        notes.extend(self.locks().iter().filter_map(|lock| self.idle_scenarios(&lock.name)));
         for (lock, column) in self.columns() {
             notes.extend(column.shortened_job_ms.map(|job| {
                 format!(

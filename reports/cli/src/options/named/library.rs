@@ -37,19 +37,6 @@ pub(crate) const SHRINK_RUNS: u64 = 150;
 /// The number of changed files that a replay lists.
 const MAX_LISTED_FILES: usize = 5;
 
-/// The scenarios that a library runs by default: faults that are common in production.
-pub(crate) const STANDARD_SCENARIOS: [&str; 9] = [
-    "calm",
-    "gc-pause-past-lease",
-    "holder-crash",
-    "server-restart",
-    "cut-both-ways",
-    "clock-jump-forward",
-    "connection-reset",
-    "pause-and-reset",
-    "operator-flush",
-];
-
 /// Selects real lock libraries.
 #[derive(Args, Debug)]
 pub(crate) struct LibraryOptions {
