@@ -267,13 +267,19 @@ fn a_simulated_lock_runs_its_own_scenarios_beside_a_library() {
 }
 
 #[test]
-fn a_standard_fault_without_effect_is_not_tested_and_fails_only_if_nothing_else_ran() {
+fn a_standard_fault_without_effect_fails_a_comparison_only_if_nothing_else_ran() {
     let project = Project::new("exec $0 adapter --mistake connects-per-call");
     let compare = "compare --adapter small --seeds 1";
     project.run(&format!("{compare} --scenario connection-reset"), 3);
     project.run(&format!("{compare} --scenario connection-reset --scenario calm"), 0);
+}
+
+#[test]
+#[ignore = "takes minutes; `.ci/release` runs it"]
+fn the_table_names_the_standard_faults_that_were_not_tested() {
+    let project = Project::new("exec $0 adapter --mistake connects-per-call");
     // The adapter's promise about pauses is wrong.
-    let table = project.run(compare, 1);
+    let table = project.run("compare --adapter small --seeds 1", 1);
     assert_contains(&table, &["Not tested for small@one", "no effect: ", "connection-reset"]);
     assert!(!table.contains("INCOMPLETE"), "{table}");
 }

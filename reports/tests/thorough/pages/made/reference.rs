@@ -73,7 +73,7 @@ fn keys(file: &str, item: &str, within: &str) -> String {
     let rows = members(file, item).into_iter().filter_map(|member| {
         let key = match member.name.as_str() {
             "faults" => "fault",
-            "sometimes_of" | "own" => return None,
+            "sometimes_of" | "own" | "script" => return None,
             "most_events" => "max_events",
             "most_memory" => "max_memory",
             key => key,

@@ -419,8 +419,8 @@ fn a_jump_of_a_servers_clock_excuses_two_holders_only_if_the_servers_do_not_keep
 
 #[test]
 fn an_outage_of_own_servers_does_not_excuse_a_second_grant_within_a_fresh_lease() {
-    let keeps_locks = crate::recipe::KeepsLocks { restart: true, failover: true };
-    let profile = Profile { keeps_locks, ..renewed_lease() };
+    let mut profile = renewed_lease();
+    (profile.keeps_locks.restart, profile.keeps_locks.failover) = (true, true);
     let outage = fault(10, Action::PowerOffServer(Server::Leader, 200));
     let bug = |granted, faults: &[Disturbance]| {
         let records = vec![holder(0, 0, 0, 2000), holder(1, 20, granted, 3000)];
