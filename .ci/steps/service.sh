@@ -36,7 +36,7 @@ if ./faults > log 2>&1 || ! grep --quiet 'after power loss' log; then
 fi
 
 # The saved failure stops for gdb, which sees the server's frames and reaches a breakpoint in it.
-LOCKLAB_GDB=s2@0.2s timeout 300 ./faults > log 2>&1 &
+LOCKLAB_GDB=s2@1s timeout 300 ./faults > log 2>&1 &
 replay=$!
 until commands=$(grep --only-matching '/.*\.gdb$' log); do
     kill -0 $replay || { cat log && exit 1; }
@@ -45,7 +45,7 @@ done
 gdb -q -batch -x "$commands" -ex bt -ex 'break lease_server::disk::append' -ex continue -ex detach > session 2>&1 || true
 wait $replay || true
 # A story has the servers' side only if the run under gdb was identical to the first.
-if ! grep --quiet 'in lease_server::main' session || ! grep --quiet 'Breakpoint 1, ' session || ! grep --quiet 'had not synced' log; then
+if ! grep --quiet 'lease_server::main () at .*main.rs' session || ! grep --quiet '^Breakpoint 1[.0-9]*, ' session || ! grep --quiet 'had not synced' log; then
     cat session log
     echo "the recipe for gdb does not work" >&2
     exit 1
