@@ -122,7 +122,7 @@ pub(crate) fn scenarios(
 
 /// Returns the scenarios that any of these locks runs by default.
 fn default_scenarios(registry: &Registry) -> Result<Vec<Scenario>, CliError> {
-    let standard = if library::any_in(registry) { &library::STANDARD_SCENARIOS[..] } else { &[] };
+    let standard = if library::any_in(registry) { &catalogue::FOR_LIBRARIES[..] } else { &[] };
     let standard = standard.iter().map(|it| scenario(it, registry, &mut ReplayCommands::default()));
     let mut all = standard.collect::<Result<Vec<_>, _>>()?;
     let dangers =
@@ -348,7 +348,10 @@ pub(crate) fn find_scenario(
     let is_path = name.contains(std::path::MAIN_SEPARATOR) || name.ends_with(".toml");
     if is_path || path.is_file() {
         output::reads(path)?;
-        let found = Scenario::load(path, &readers(registry))?;
+        let found = match library::scripted_scenario(path)? {
+            Some(found) => found,
+            None => Scenario::load(path, &readers(registry))?,
+        };
         calls.by_path(&found.name, name);
         return Ok(found);
     }
