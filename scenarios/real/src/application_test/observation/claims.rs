@@ -33,7 +33,7 @@ pub(crate) enum Kind {
     Orphan,
     /// A live worker has stopped a request that all its copies repeat without faults.
     Silence,
-    /// No worker gets a claim or makes a call that recurs without faults.
+    /// No worker does some work that recurs without faults.
     Stall,
 }
 
@@ -159,22 +159,22 @@ impl Norm {
         vocabulary: &Vocabulary,
         focus: &Focus,
     ) -> Self {
-        let queues = jobs::Queues::learn(operations, vocabulary);
-        Self {
-            sessions: sessions::names(operations),
-            keys: keys::Keys::learn(operations),
-            routines: routines::Routines::learn(operations, end, roles, vocabulary, &queues),
-            queues,
+        let norm = Self {
             vocabulary: vocabulary.clone(),
             focus: focus.clone(),
-        }
+            sessions: sessions::names(operations),
+            keys: keys::Keys::learn(operations),
+            queues: jobs::Queues::learn(operations, vocabulary),
+            routines: routines::Routines::default(),
+        };
+        Self { routines: routines::Routines::learn(operations, end, roles, &norm), ..norm }
     }
 
     pub(crate) fn signs(&self, scene: &Scene<'_>) -> Vec<Sign> {
         let mut all = sessions::signs(scene.operations, |it| self.focus.covers(it));
         all.extend(self.keys.signs(scene));
         all.extend(self.queues.signs(scene, &self.vocabulary));
-        all.extend(self.routines.signs(scene, &self.vocabulary, &self.queues));
+        all.extend(self.routines.signs(scene, self));
         all
     }
 

@@ -32,6 +32,8 @@ pub(super) struct Leads<'a> {
     /// The topics of runs that have violated an invariant, and those with a warning.
     harmful: BTreeSet<Topic>,
     warned: BTreeSet<Topic>,
+    /// Whether all further cases check the claims, because that costs less than repeating them.
+    pub(super) checks_every_case: bool,
 }
 
 fn topic(sign: &Sign) -> Topic {
@@ -41,7 +43,7 @@ fn topic(sign: &Sign) -> Topic {
 impl<'a> Leads<'a> {
     pub(super) fn new(application: &'a Application) -> Self {
         let (pursued, repeated, harmful, warned) = Default::default();
-        Self { application, pursued, repeated, harmful, warned }
+        Self { application, pursued, repeated, harmful, warned, checks_every_case: false }
     }
 
     /// Removes the checks of claims from the violations of a run, if a finding already shows the harm.
@@ -83,8 +85,8 @@ impl<'a> Leads<'a> {
             let key = (topic.clone(), variant, is_standard);
             if !self.pursued.contains(&key) && !self.harmful.contains(&topic) {
                 let mut cases = pursue(self.application, survey, run, trace, sign);
-                cases.retain(|case| jobs.iter().all(|it: &Job<Case, Purpose>| it.case != *case));
                 self.pursued.extend((!cases.is_empty()).then_some(key));
+                cases.retain(|case| jobs.iter().all(|it: &Job<Case, Purpose>| it.case != *case));
                 jobs.extend(cases.into_iter().map(|case| job(is_standard, 0, case)));
             }
             if sign.strength == Strength::Hint || !is_proof && self.warned.contains(&topic) {
@@ -93,10 +95,16 @@ impl<'a> Leads<'a> {
             if !is_proof && (run.case.checks_claims || !sign.may_end()) {
                 self.warn(run, sign, tally);
             } else if !run.case.checks_claims && !self.harmful.contains(&topic) {
+                // Whether a sign ends differs from run to run, so every one that may be a bug is examined.
+                let is_open = is_proof && sign.may_end();
+                self.checks_every_case |= is_open;
                 let tried = self.repeated.entry(topic).or_default();
                 let case = Case { checks_claims: true, ..run.case.clone() };
-                if tried.insert(faults.clone()) && jobs.iter().all(|it| it.case != case) {
-                    jobs.push(job(is_standard && tried.len() <= MAX_CONFIRMATIONS, 1, case));
+                if (tried.insert(faults.clone()) || is_open)
+                    && jobs.iter().all(|it| it.case != case)
+                {
+                    let is_needed = is_open || is_standard && tried.len() <= MAX_CONFIRMATIONS;
+                    jobs.push(job(is_needed, 1, case));
                 }
             }
         }

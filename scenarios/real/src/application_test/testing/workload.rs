@@ -245,6 +245,7 @@ impl<'a> Workload<Tester<'a>> for Workers<'a> {
             || self.knowledge.survey.base.settle_ms > LONG_PERIOD;
         case.extra_attempts = if may_flicker { MAX_EXTRA_ATTEMPTS } else { 0 };
         case.watched.clone_from(&self.watched);
+        case.checks_claims |= self.leads.checks_every_case;
         case.recovery_ms = case.recovery_ms.max(self.recovery_ms);
     }
 
@@ -287,8 +288,8 @@ impl<'a> Workload<Tester<'a>> for Workers<'a> {
             let survey = &self.knowledge.survey;
             let trace = survey.trace(&run.history);
             seen.follow_ups.extend(self.leads.follow(survey, tier, (run, &trace), tally));
-            // Otherwise it repeats a run that has had its further cases.
-            if run.case.checks_claims == survey.base.checks_claims {
+            // Otherwise it may repeat a run that has had its further cases.
+            if tier != Some(Tier::Leads) || run.case.checks_claims == survey.base.checks_claims {
                 self.search.observe(survey, &run.case, &run.history, &trace);
                 seen.follow_ups.extend(self.follow_ups.of(survey, tier, run, &trace));
             }

@@ -5,6 +5,8 @@
 
 use super::{Kind, Scene, Sign, Strength, is_same_process};
 use crate::application_test::observation::{Effect, Operation, Party, Step, Vocabulary};
+use crate::secrets::mask_report;
+use crate::virtual_time::wire::brief;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -220,8 +222,11 @@ impl Queues {
             let mut jobs = ids(scene.operations, &positions, queue.field);
             jobs.retain(|it| !queue.ambiguous.contains(it.0));
             jobs.sort_by_key(|it| scene.operations[it.1].end());
-            let about =
-                |id: &str, sign| Sign { subject: step.name.clone(), object: id.to_owned(), ..sign };
+            let about = |id: &str, sign| Sign {
+                subject: step.name.clone(),
+                object: brief(&mask_report(id)),
+                ..sign
+            };
             let (mut latest, mut redelivery) = (BTreeMap::new(), None);
             for (id, second) in jobs {
                 let first = latest.insert(id, second).filter(|_| redelivery.is_none());

@@ -1,7 +1,6 @@
 //! Notices when something stops that goes on for as long as a run without faults does.
 
-use super::jobs::Queues;
-use super::{Kind, Scene, Sign, Strength};
+use super::{Kind, Norm, Scene, Sign, Strength};
 use crate::application_test::observation::vocabulary::{Form, form};
 use crate::application_test::observation::{Effect, Operation, Party, Step, Vocabulary};
 use locklab_contract::time::Time;
@@ -21,7 +20,7 @@ const SLACK: Duration = Duration::from_secs(1);
 pub(super) struct Routines {
     /// The requests that a worker and all its copies keep sending.
     requests: BTreeMap<(usize, Step), Request>,
-    /// The claims that keep being granted, and the calls that keep being made, by any worker.
+    /// The work that keeps being done, by any worker.
     work: BTreeMap<Form, Work>,
 }
 
@@ -45,7 +44,8 @@ fn pace(times: &[Time], end: Time) -> Option<Duration> {
     (*times.last()? + interval * 2 >= end).then_some(interval)
 }
 
-fn is_work(operation: &Operation, vocabulary: &Vocabulary, queues: &Queues) -> bool {
+/// Whether an operation gets a claim, calls an endpoint, or adds something that the checks read.
+fn is_work(operation: &Operation, Norm { vocabulary, focus, queues, .. }: &Norm) -> bool {
     let is_done = operation.effect == Effect::Change
         && operation.conclusion().is_some()
         && !operation.is_denied();
@@ -53,17 +53,13 @@ fn is_work(operation: &Operation, vocabulary: &Vocabulary, queues: &Queues) -> b
         && !operation.route.is_reliable
         && (operation.request.is_claim
             || operation.route.party == Party::Endpoint
+            || operation.request.is_cumulative && focus.covers(operation)
             || !operation.fields.0.is_empty() && queues.contains(&vocabulary.step(operation)))
 }
 
 impl Routines {
-    pub(super) fn learn(
-        operations: &[Operation],
-        end: Time,
-        roles: &[usize],
-        vocabulary: &Vocabulary,
-        queues: &Queues,
-    ) -> Self {
+    pub(super) fn learn(operations: &[Operation], end: Time, roles: &[usize], norm: &Norm) -> Self {
+        let Norm { vocabulary, queues, .. } = norm;
         let (mut requests, mut work) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, Vec<_>>::new());
         for it in operations {
             if it.asked.is_some() {
@@ -72,7 +68,7 @@ impl Routines {
                     .or_default()
                     .push(it);
             }
-            if is_work(it, vocabulary, queues) {
+            if is_work(it, norm) {
                 work.entry(form(it)).or_default().push(it);
             }
         }
@@ -120,15 +116,10 @@ impl Routines {
         self.work.values().map(|it| &*it.name)
     }
 
-    pub(super) fn signs(
-        &self,
-        scene: &Scene<'_>,
-        vocabulary: &Vocabulary,
-        queues: &Queues,
-    ) -> Vec<Sign> {
-        let mut all = self.silences(scene, vocabulary);
+    pub(super) fn signs(&self, scene: &Scene<'_>, norm: &Norm) -> Vec<Sign> {
+        let mut all = self.silences(scene, &norm.vocabulary);
         for (kind, Work { interval, name, worker }) in &self.work {
-            let is_alike = |it: &Operation| is_work(it, vocabulary, queues) && form(it) == *kind;
+            let is_alike = |it: &Operation| is_work(it, norm) && form(it) == *kind;
             let last = scene.operations.iter().rposition(is_alike);
             let done = last.map(|it| scene.operations[it].end()).unwrap_or_default();
             if scene.now.since(done) > *interval * 2 + SLACK {
