@@ -1,6 +1,6 @@
 //! The further runs with which a test checks a claim before it makes it.
 
-use super::{NO_RETRY, Project, WORK};
+use super::{NO_RETRY, Project, WORK, is_installed};
 
 const DELIVERED: (&str, &str) = (
     r#"command = ["bash", "once.sh"]"#,
@@ -30,6 +30,30 @@ fn a_slow_recovery_is_a_bug_only_beyond_the_limit_of_the_user() {
         &["when the `recovery` time had ended"],
     );
     queue("sleep 1d", "\n").expect(CRASHES, 1, &["still failed after 90", "moved 2 h ahead"]);
+}
+
+#[test]
+fn a_timeout_of_hours_in_the_traffic_is_no_proof_that_a_job_is_lost() {
+    let project = |state: &str| {
+        let take = format!(
+            "UPDATE jobs SET state = 'taken', at = now() WHERE state = 'new' OR \
+             state = '{state}' AND at < now() - interval '4 hours' RETURNING 1"
+        );
+        let keys = r#"servers = ['postgres']
+            setup = ["psql", "-c", "CREATE TABLE jobs AS SELECT 'new' AS state, now() AS at"]
+            "#;
+        let project = queue("", keys);
+        let script = format!(
+            "until [ \"$(psql -Atqc \"{take}\")\" ]; do sleep 1200; done; bash http.sh POST /charge"
+        );
+        project.write("shop/work.sh", &script);
+        project
+    };
+    if is_installed("postgres") {
+        let test = "test shop --jobs 1 --first --faults crash --runs 3";
+        project("taken").expect(test, 3, &["holds if all clocks are then moved ahead"]);
+        project("misspelt").expect(test, 1, &["moved 6 h ahead"]);
+    }
 }
 
 #[test]

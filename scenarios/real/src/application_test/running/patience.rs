@@ -112,6 +112,9 @@ impl Runner<'_> {
             return Ok(Outlook::Lasts(brief));
         } else if brief.jump.is_zero() {
             return Ok(Outlook::EndsAfter(brief.waited));
+        } else if brief.jump > HORIZON {
+            // No run can wait for a timeout of that length.
+            return Ok(Outlook::UnknownAfter(brief.waited));
         } else if let Some(Jump::IsUnverified(waited)) = known {
             return Ok(Outlook::UnknownAfter(waited));
         }

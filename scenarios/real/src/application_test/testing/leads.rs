@@ -115,8 +115,9 @@ impl<'a> Leads<'a> {
         let (history, after) = (&run.history, run.as_injected().describe());
         let text = describe(self.application, history.operations(), sign, history.end);
         let request = || subject(sign.evidence.map_or("", |it| &history.operations()[it].texts[0]));
+        let step = run.case.step().map(|it| format!(" at `{it}`")).unwrap_or_default();
         let warning = |kind, advice: &str| {
-            Warning::new(kind, format!("{text}, {after}{advice}")).about(&sign.subject)
+            Warning::new(kind, format!("{text}, {after}{step}{advice}")).about(&sign.subject)
         };
         tally.warn(match sign.kind {
             Kind::TwoHolders => Warning::new("two-workers-hold-one-lock", &*text).about(&request()),

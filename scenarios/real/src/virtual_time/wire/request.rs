@@ -62,6 +62,8 @@ pub(crate) struct Request {
     pub(crate) selectors: Vec<String>,
     /// The leases and timeouts that it sets or checks.
     pub(crate) leases: Vec<Duration>,
+    /// The longest timeout in its SQL that is too long for a lease, and at most a day.
+    pub(crate) long_timeout: Option<Duration>,
     pub(crate) empty_reply: EmptyReply,
     /// Whether it succeeds only if no other client has been faster, as at a lock or a queue.
     pub(crate) is_claim: bool,
@@ -88,6 +90,7 @@ impl Request {
             values: Vec::new(),
             selectors: Vec::new(),
             leases: Vec::new(),
+            long_timeout: None,
             empty_reply: EmptyReply::Changed,
             is_claim: false,
             is_cumulative: false,

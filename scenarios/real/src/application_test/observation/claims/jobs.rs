@@ -112,7 +112,10 @@ impl<'a> Index<'a> {
         let is_echo =
             |(id, delivery): &(&str, usize)| words(&self.operations[*delivery]).contains(id);
         let distinct = BTreeSet::from_iter(jobs.iter().map(|it| it.0));
-        if jobs.len() < 2 || distinct.len() < jobs.len() || jobs.iter().all(is_echo) {
+        // An id that each worker gets once is its own.
+        let takers = jobs.iter().map(|it| &self.operations[it.1]);
+        let takers = BTreeSet::from_iter(takers.map(|it| (it.route.worker, it.starts)));
+        if takers.len() == jobs.len() || distinct.len() < jobs.len() || jobs.iter().all(is_echo) {
             return None;
         }
         let mut last_steps = BTreeMap::<_, usize>::new();

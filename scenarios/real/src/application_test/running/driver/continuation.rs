@@ -5,6 +5,7 @@ use crate::application_test::checking::claims::kind_of;
 use crate::application_test::checking::outcome::Verdict;
 use crate::application_test::description::config::{PROGRESS, RECOVERY};
 use crate::application_test::description::invariant::Invariant;
+use crate::application_test::observation::Effect;
 use crate::application_test::running::history::Retries;
 use locklab_driver::RealError;
 use std::time::Duration;
@@ -120,12 +121,21 @@ impl<'a> Driver<'a> {
         if retries.has_held || how.jump.is_zero() {
             return Ok(());
         }
-        for _ in 0..JUMPS {
-            self.machines.world().advance_clocks(how.jump / JUMPS);
-            self.advance_unrecorded(self.time_to_react())?;
+        // The workers' own requests may show a timeout that is longer than the usual ones.
+        let requests = self.history.operations().iter().map(|it| &it.request);
+        let changes = requests.filter(|it| it.effect == Effect::Change);
+        let timeout = changes.filter_map(|it| it.long_timeout).max();
+        for jump in [how.jump].into_iter().chain(timeout) {
+            for _ in 0..JUMPS {
+                self.machines.world().advance_clocks(jump / JUMPS);
+                self.advance_unrecorded(self.time_to_react())?;
+            }
+            retries.has_held = self.holds(name, count)?;
+            retries.jump += jump;
+            if retries.has_held {
+                break;
+            }
         }
-        retries.has_held = self.holds(name, count)?;
-        retries.jump = how.jump;
         Ok(())
     }
 

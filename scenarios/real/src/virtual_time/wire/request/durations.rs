@@ -18,6 +18,11 @@ pub(super) fn lease(seconds: f64) -> Option<Duration> {
         .then(|| Duration::from_millis((seconds * 10.0).round() as u64 * 100))
 }
 
+/// This many seconds, if that is longer than a lease, and at most a day.
+pub(super) fn long_timeout(seconds: f64) -> Option<Duration> {
+    (seconds > *PLAUSIBLE.end() && seconds <= 86_400.0).then(|| Duration::from_secs_f64(seconds))
+}
+
 /// The seconds in a unit such as `ms`, `secs` or `MINUTE`.
 pub(super) fn unit(name: &str) -> Option<f64> {
     let name = name.trim().to_ascii_lowercase();

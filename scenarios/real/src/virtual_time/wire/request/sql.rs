@@ -153,6 +153,7 @@ fn add(all: &mut Request, one: Request) {
     all.values.extend(one.values);
     all.selectors.extend(one.selectors);
     all.leases.extend(one.leases);
+    all.long_timeout = all.long_timeout.max(one.long_timeout);
     all.lock = one.lock.or(all.lock.take());
     all.is_claim |= one.is_claim;
     all.is_cumulative |= one.is_cumulative;
@@ -196,7 +197,9 @@ fn statement(terms: &[Term], now: Duration) -> Request {
     }
     if !request.changes_schema {
         calls(terms, &mut request);
-        request.leases = leases(terms, now);
+        let seconds = intervals(terms, now).into_iter();
+        request.leases = seconds.clone().filter_map(durations::lease).collect();
+        request.long_timeout = seconds.filter_map(durations::long_timeout).max();
     }
     let has = |wanted: &[K]| (0..terms.len()).any(|at| wanted.contains(&keyword(terms, at)));
     let locks_rows = *first == K::SELECT && has(&[K::FOR]) && has(&[K::UPDATE, K::SHARE]);
@@ -338,8 +341,8 @@ fn calls(terms: &[Term], request: &mut Request) {
     }
 }
 
-/// The intervals of a statement, its times in the near future, and those in the past that it compares with.
-fn leases(terms: &[Term], now: Duration) -> Vec<Duration> {
+/// The seconds of a statement's intervals, and those to its times in the future or to past times that it compares with.
+fn intervals(terms: &[Term], now: Duration) -> Vec<f64> {
     let number = |at: usize| values(terms.get(at..=at)?).next()?.parse::<f64>().ok();
     let unit = |at: usize| {
         if let Term::Word(word, _) = terms.get(at)? { durations::unit(word) } else { None }
@@ -364,7 +367,7 @@ fn leases(terms: &[Term], now: Duration) -> Vec<Duration> {
                 .map(|it| if follows(&[Token::Lt, Token::LtEq]) { it.abs() } else { it })
         }
     };
-    terms.iter().enumerate().filter_map(seconds).filter_map(durations::lease).collect()
+    terms.iter().enumerate().filter_map(seconds).collect()
 }
 
 /// The statement without its values and the lengths of its lists. Generated aliases lose their numbers.
