@@ -42,7 +42,7 @@ ruff format --no-cache --check --config "$examples/ruff.toml" "${sources[@]}"
 # APScheduler has no type annotations.
 mypy --strict --disable-error-code import-untyped --cache-dir "$scratch/mypy" "$examples/apscheduler"
 mypy --strict --cache-dir "$scratch/mypy" "$examples/web-service"
-for application in "$examples"/benchmark/{celery-*,rq}; do
+for application in "$examples"/benchmark/{celery-*,rq} "$examples"/trial/{arq,dramatiq,huey,procrastinate,taskiq-redis}; do
     mypy --strict --ignore-missing-imports --allow-untyped-decorators --cache-dir "$scratch/mypy" "$application"
 done
 mypy --strict --ignore-missing-imports --allow-untyped-decorators --cache-dir "$scratch/mypy" "$examples/celery-rabbitmq"
@@ -70,3 +70,9 @@ for application in bull-reconnect bullmq-outage cron-stall knex; do
         tsc --allowJs --checkJs --noEmit --strict --skipLibCheck --module nodenext --types node "${scripts[@]}"
     )
 done
+# The trial's libraries are declared without types, which saves installing them.
+cp -R "$examples/trial" "$scratch/bullmq/"
+cd "$scratch/bullmq"
+printf 'declare module "%s";\n' graphile-worker kue node-resque redis redis-lock > libraries.d.ts
+node_modules/.bin/oxlint --deny-warnings trial/*/*.js
+node_modules/.bin/tsc --allowJs --checkJs --noEmit --strict --skipLibCheck --module nodenext --types node libraries.d.ts trial/*/*.js

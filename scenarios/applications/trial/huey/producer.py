@@ -1,0 +1,4 @@
+import shop
+import tasks
+
+shop.produce(tasks.report)
