@@ -52,7 +52,7 @@ applications() {
         has_application_dependencies || { echo 'error: the applications need what is named above; install it' >&2 && exit 2; }
     fi
     export JOBS=1 WORK=${WORK:-$PWD/target/applications}
-    find scenarios/applications -maxdepth 3 -name app.toml -printf '%h\n' | sed 's|.*/||' | sort | in_parallel scenarios/applications/run.sh
+    find scenarios/applications -maxdepth 3 -name app.toml -not -path '*/trial/*' -printf '%h\n' | sed 's|.*/||' | sort | in_parallel scenarios/applications/run.sh
     publish Applications \
         'Each test ends at its first finding. The runs are those until that finding, or the standard cases of a fixed form. CPU time includes shrinking.' \
         scenarios/applications/run.sh
