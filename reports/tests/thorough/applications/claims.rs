@@ -54,6 +54,26 @@ fn a_lock_that_another_worker_releases_is_a_finding_without_any_invariant() {
 }
 
 #[test]
+fn a_sign_leads_to_the_race_that_violates_an_invariant() {
+    let script = "trap stop=1 TERM; rest() { nap 3; [ -z $stop ] || { r DEL leader; exit; }; }
+        until r SET leader $HOSTNAME NX EX 20; [ $reply = +OK ]; do rest; done
+        while r EXPIRE leader 20; do r GET order; post ${reply#$}; r INCR order; rest; done";
+    let keys = format!(
+        "faults = {{ delay = '4s', payments.delay = false }}
+        invariant = [{{ name = 'one charge', {} }}]",
+        CHARGED_ONCE.1
+    );
+    if is_installed("redis") {
+        let harm = ["BUG one-charge", "after a graceful stop and a race", "Before that, worker-"];
+        workers(&keys, script).expect(
+            "test shop --jobs 1 --first --faults stop,delay --runs 60",
+            1,
+            &harm,
+        );
+    }
+}
+
+#[test]
 fn work_that_a_dead_holder_blocks_is_a_finding_without_any_invariant() {
     let project = |lease: &str| {
         let job = format!("r SET job 1 NX {lease}; [ $reply = +OK ] && post charge && r DEL job");

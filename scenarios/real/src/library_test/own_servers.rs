@@ -159,7 +159,12 @@ fn compaction(profile: &Profile, Churn { uses, lasts }: Churn) -> Vec<suite::Wor
         sessions.chain([last, other_use(BRIEF, 0)]).collect()
     };
     let restart = hit(other_use(BRIEF, BRIEF), (Phase::Hold, AT_GRANT), 0..all, reboot);
-    let mut workloads = vec![around(other_use(BRIEF, 0), restart)];
+    // Servers that compact on a timer do so only after the uses. No renewal of the hold may follow,
+    // because that would restore from the log what a snapshot has lost.
+    let later = Session { start: lasts + LEASE / 2, ..restart.clone() };
+    let mut abandoned: suite::Workload = around(other_use(BRIEF, 0), later);
+    abandoned[0] = abandoned[0].clone().with(Phase::Hold, AT_GRANT, Action::Crash);
+    let mut workloads = vec![around(other_use(BRIEF, 0), restart), abandoned];
     if behind > 0 {
         let down = 2 * lasts + LAG;
         let crash = Action::RestartServer(Server::At(0), down);

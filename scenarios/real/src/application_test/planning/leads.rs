@@ -25,7 +25,8 @@ pub(crate) fn pursue(
     let mut faults = match sign.kind {
         Kind::TwoHolders => races::faults(application, trace, after, &|_| true).nearest,
         Kind::Intrusion | Kind::Redelivery => {
-            let mut all = races::contested(application, trace, survey.history.operations(), after);
+            let mut all =
+                races::contested(application, trace, &survey.trace(&survey.history), after);
             all.truncate(MAX_RACES);
             all
         }
