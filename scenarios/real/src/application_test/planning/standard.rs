@@ -76,11 +76,7 @@ impl Standard {
         planner.at_steps(Tier::Resets, base, &work, Action::Reset);
         planner.at_steps(Tier::Pauses, base, &work, pause);
         planner.add(Tier::LateStarts, base, waits::late_starts(application, survey));
-        planner.add(Tier::SlowReplies, base, slow::jobs(application, survey, &work));
-        let (mut for_tasks, mut roles) =
-            (slow::replies(application, &trace, &work), BTreeSet::new());
-        let probes = for_tasks.extract_if(.., |it| roles.insert(it.0));
-        planner.add(Tier::SlowReplies, base, probes.map(|it| it.1));
+        let for_tasks = planner.slow_replies(&work, &trace);
         planner.add(Tier::Others, base, rejections::faults(application, &points));
         planner.others(&work, &points);
         let sites = planner
@@ -124,10 +120,7 @@ impl Standard {
             heartbeats: heartbeats.len(),
             omissions: omission.into_iter().chain(deferral).collect(),
             deferred: planner.deferred,
-            for_tasks: for_tasks
-                .into_iter()
-                .map(|(role, it)| (role, base.with_faults(vec![it])))
-                .collect(),
+            for_tasks,
         }
     }
 }
@@ -189,6 +182,16 @@ impl Planner<'_> {
         self.add(Tier::Races, base, races.further);
         self.deferred
             .extend(later.into_iter().chain(races.others).map(|it| base.with_faults(vec![it])));
+    }
+
+    /// Adds the long jobs, and one late reply for each command. Returns the other late replies.
+    fn slow_replies(&mut self, work: &[&Point<'_>], trace: &Trace<'_>) -> Vec<(usize, Case)> {
+        let Self { application, survey, .. } = *self;
+        self.add(Tier::SlowReplies, &survey.base, slow::jobs(application, survey, work));
+        let (mut replies, mut roles) = (slow::replies(application, trace, work), BTreeSet::new());
+        let probes = replies.extract_if(.., |it| roles.insert(it.0));
+        self.add(Tier::SlowReplies, &survey.base, probes.map(|it| it.1));
+        replies.into_iter().map(|(role, it)| (role, survey.base.with_faults(vec![it]))).collect()
     }
 
     /// Adds a long outage of each server, and one that finds the workers idle although a job is left.
