@@ -11,6 +11,7 @@ export PIP_DISABLE_PIP_VERSION_CHECK=1 npm_config_update_notifier=false npm_conf
 
 if [ "${1:-}" = compiled ]; then
     find "$examples" -name go.mod -printf '%h\0' | xargs -0 -n1 go vet -C
+    go vet -C scenarios/library-bugs/raft-service ./...
     exit
 fi
 
