@@ -37,7 +37,7 @@ pub(crate) enum SessionLock {
     Release(String),
 }
 
-/// What a request does to a key that serves as a lock, whoever holds it.
+/// What a request does to a key that serves as a lock, regardless of its holder.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum KeyUse {
     Take,
