@@ -289,7 +289,11 @@ impl Recipe {
     /// The reason why it cannot be used here: the first program that is not installed. A package
     /// with a version is installed when it is needed.
     pub fn why_not(&self) -> Option<String> {
-        Some(format!("not installed: the package `{}`", self.missing()?.package))
+        let ProcessRecipe { package, version, .. } = self.missing()?;
+        Some(match package.is_empty() {
+            true => format!("not installed: its command `{}` did not run", version.join(" ")),
+            false => format!("not installed: the package `{package}`"),
+        })
     }
 
     pub(super) fn missing(&self) -> Option<&ProcessRecipe> {

@@ -66,7 +66,7 @@ impl Rule {
             Self::NoticesIsolation => "a holder that cannot reach the servers gives up its lease",
             Self::ClockIndependent => "safety does not depend on a client's wall clock",
             Self::ServersKeepLocks => {
-                "servers that promise it keep locks across a restart or failover"
+                "servers that promise it keep locks across a restart, a failover or a clock jump"
             }
             Self::Invariant => "the application's invariant holds",
             Self::ShortLeaseWorks => "a lease of under a second is kept, rounded up or rejected",

@@ -130,14 +130,13 @@ pub(super) fn steps(baselines: &[(Baseline, History)]) -> Vec<(String, [Case; 3]
             };
             let faults =
                 [(request, Action::Crash), (reply, Action::Reset), (reply, Action::Pause(1600))];
+            let sent = history.in_ticks(history.log[history.records[index].logged_at[at]].0);
             let cases = faults.map(|(trigger, action)| {
                 let mut case = case.clone();
                 case.sessions[index].faults.push(Fault { phase: kind.phase, trigger, action });
-                // Only a rival shows what a paused client does after its lease. It arrives once that
-                // has ended, so that a flaw in waiting cannot keep it away.
-                let rival = Session::new(1, case.sessions[index].hold + 1250, 700);
-                let is_alone = case.sessions.iter().all(|session| session.client != rival.client);
-                case.sessions.extend((is_alone && action.duration() > 0).then_some(rival));
+                if action.duration() > 0 {
+                    add_rival(&mut case, index, kind.phase, sent);
+                }
                 case
             });
             let message = history.messages().find(|(_, message)| message.shape() == kind.shape);
@@ -148,6 +147,20 @@ pub(super) fn steps(baselines: &[(Baseline, History)]) -> Vec<(String, [Case; 3]
         }
     }
     steps
+}
+
+/// Only a rival shows what a paused client does after its lease. It arrives once that has ended, so
+/// that a flaw in waiting cannot keep it away.
+fn add_rival(case: &mut Case, paused: usize, phase: Phase, step: Ticks) {
+    let rival = |after: Ticks| Session::new(1, after + 1250, 700);
+    match case.sessions.iter().position(|session| session.client == 1) {
+        None => case.sessions.push(rival(case.sessions[paused].hold)),
+        Some(probe) if phase == Phase::Hold => {
+            case.sessions[paused].rechecks = true;
+            case.sessions[probe] = rival(step);
+        }
+        Some(_) => {}
+    }
 }
 
 /// The same pause of each other server, if they may have different roles. In a sharded cluster, few of

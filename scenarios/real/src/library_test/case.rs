@@ -299,7 +299,14 @@ impl Case {
             (self.faults().any(lacks_request), "an `error` needs `request` in its `when`"),
             (self.sessions.len() > MAX_SESSIONS, "it has too many sessions"),
             (!(1..=MAX_PATIENCE).contains(&self.patience), "`patience` must be from 1 to 10"),
-            (any(&is_too_long) || any(&is_too_frequent), "a duration is out of range"),
+            (
+                any(&is_too_long),
+                "`start`, `wait`, `hold`, `quiet` and `for` may be 100 leases at most",
+            ),
+            (
+                any(&is_too_frequent),
+                "`check_every` and `extend_every` must be at least 2% of the lease",
+            ),
             (self.faults().any(has_wrong_percent), "a `percent` is out of range"),
             (any(&|it| it.client >= profile.contenders()), "it has too many clients"),
             (self.faults().any(lacks_server), "it needs more servers"),

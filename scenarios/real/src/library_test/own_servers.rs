@@ -1,5 +1,5 @@
 //! The standard cases that put the user's own servers on trial: their durability, their compaction,
-//! their changes of leader and their clocks.
+//! their expiry of leases, their changes of leader and their clocks.
 //!
 //! They are planned from what runs show, such as the length of a failover and the number of uses
 //! after which a server rewrites its files. They assume nothing about the servers' library.
@@ -8,10 +8,12 @@ use super::case::{
     Action, BRIEF, Case, LEASE, LOCKS, Links, Phase, Server, Session, Ticks, Trigger,
 };
 use super::failover::{self, FAILOVER, with_long_lease};
+use super::history::History;
 use super::profile::Profile;
 use super::runner::Runner;
 use super::suite;
 use locklab_driver::RealError;
+use locklab_driver::declaration::LockClass;
 use locklab_test_report::{TestReport, Warning};
 use std::ops::Range;
 
@@ -29,6 +31,9 @@ const LAG: Ticks = 2 * FAILOVER;
 
 /// The downtime of a server that the others must do without.
 const ABSENCE: Ticks = 2 * LEASE;
+
+/// The time in which every server learns that a grant is committed.
+const APPLIED: Ticks = FAILOVER / 2;
 
 /// A jump of a clock. It exceeds the time in which a lock must recover.
 const JUMP: i32 = 20 * LEASE as i32;
@@ -58,7 +63,10 @@ pub(super) fn cases(
     if profile.keeps_locks.restart {
         workloads.extend(durability(profile));
         match churn(runner)? {
-            Some(churn) => workloads.extend(compaction(profile, churn)),
+            Some(churn) => {
+                report.declares.push("tested through compaction".to_owned());
+                workloads.extend(compaction(profile, churn));
+            }
             None => report.warnings.0.push(Warning::new(
                 "no-server-compacted-its-files",
                 format!(
@@ -72,7 +80,9 @@ pub(super) fn cases(
     workloads.extend(profile.keeps_time.then(|| clocks(profile)).into_iter().flatten());
     workloads.extend(profile.failover.map(|_| leadership(profile)).into_iter().flatten());
     let cases = workloads.into_iter().map(|it| case(profile, it));
-    Ok(cases.chain(failover::single_faults(profile, profile.lease)).collect())
+    let races = expiry(runner)?.into_iter().flat_map(|expired| expiry_races(profile, expired));
+    let races = races.map(|it| suite::case(profile, profile.lease, it));
+    Ok(cases.chain(races).chain(failover::single_faults(profile, profile.lease)).collect())
 }
 
 fn case(profile: &Profile, workload: suite::Workload) -> Case {
@@ -133,14 +143,19 @@ fn other_use(start: Ticks, hold: Ticks) -> Session {
     Session { lock, skips_last_check: true, ..Session::new(BUSY_CLIENT, start, hold) }
 }
 
+/// Runs a case to plan from. If it fails, the standard cases will show why.
+fn observe(runner: &Runner<'_>, case: Case) -> Result<Option<History>, RealError> {
+    match runner.execute(case) {
+        Err(RealError::Stopped) => Err(RealError::Stopped),
+        result => Ok(result.ok().map(|run| run.history)),
+    }
+}
+
 /// Finds a number of uses that makes a server rewrite a file.
 fn churn(runner: &Runner<'_>) -> Result<Option<Churn>, RealError> {
     for uses in USES {
-        let history = match runner.execute(case(&runner.profile, vec![other_use(0, 0); uses])) {
-            Err(RealError::Stopped) => return Err(RealError::Stopped),
-            Err(_) => return Ok(None),
-            Ok(run) => run.history,
-        };
+        let case = case(&runner.profile, vec![other_use(0, 0); uses]);
+        let Some(history) = observe(runner, case)? else { break };
         if let Some(last) = history.records[uses - 1].granted().filter(|_| history.rewrites > 0) {
             return Ok(Some(Churn { uses, lasts: history.in_ticks(last) + 1 }));
         }
@@ -148,8 +163,8 @@ fn churn(runner: &Runner<'_>) -> Result<Option<Churn>, RealError> {
     Ok(None)
 }
 
-/// The servers compact their files during a hold. All of them restart, or one that was down catches
-/// up and must lead. The hold and the tokens of the other lock show what they have kept.
+/// The servers compact their files during a hold. All of them restart, or one that was down or cut
+/// off catches up and must lead. The hold and the tokens of the other lock show what they have kept.
 fn compaction(profile: &Profile, Churn { uses, lasts }: Churn) -> Vec<suite::Workload> {
     let (all, behind) = (profile.servers, minority(profile));
     let around = |first: Session, last: Session| {
@@ -168,13 +183,50 @@ fn compaction(profile: &Profile, Churn { uses, lasts }: Churn) -> Vec<suite::Wor
     if behind > 0 {
         let down = 2 * lasts + LAG;
         let crash = Action::RestartServer(Server::At(0), down);
-        let first = other_use(BRIEF, 0).with(Phase::Acquire, AT_ONCE, crash);
+        let crashed = other_use(BRIEF, 0).with(Phase::Acquire, AT_ONCE, crash);
+        // This one has applied a grant, misses its release, and gets a snapshot into a live state.
+        let cut = Action::PartitionServer(Server::At(0), Links::All, down);
+        let stale =
+            other_use(BRIEF, APPLIED + BRIEF).with(Phase::Hold, Trigger::After(APPLIED), cut);
         // Of the servers that remain, only the first has the last grant, so no other can be elected.
         let last = hit(other_use(down + LAG, BRIEF), (Phase::Acquire, AT_ONCE), 1..behind + 1, lag);
         let gone = |server| Action::RestartServer(server, ABSENCE);
-        workloads.push(around(first, hit(last, (Phase::Hold, AT_GRANT), behind + 1..all, gone)));
+        let last = hit(last, (Phase::Hold, AT_GRANT), behind + 1..all, gone);
+        workloads.extend([crashed, stale].map(|first| around(first, last.clone())));
     }
     workloads
+}
+
+/// Finds when the servers have given away the lock of a holder that stopped at its grant.
+fn expiry(runner: &Runner<'_>) -> Result<Option<Ticks>, RealError> {
+    let profile = &runner.profile;
+    if profile.class() == LockClass::Connection {
+        return Ok(None);
+    }
+    let holder = Session::new(0, 0, BRIEF).with(Phase::Hold, AT_GRANT, Action::Pause(2 * LEASE));
+    let workload = vec![holder, Session::new(1, LEASE - BRIEF, 0)];
+    let history = observe(runner, suite::case(profile, profile.lease, workload))?;
+    let granted = history.and_then(|it| Some(it.in_ticks(it.records[1].granted()?)));
+    Ok(granted.filter(|at| (LEASE..2 * LEASE).contains(at)))
+}
+
+/// A holder renews or releases at the last moment, and the servers cannot commit that until they
+/// have also decided that its lease has expired. The expiry must not end a later lease.
+fn expiry_races(profile: &Profile, expired: Ticks) -> Vec<suite::Workload> {
+    let stalls_at = LEASE - BRIEF;
+    let lasts = expired + 2 - stalls_at;
+    let disk = Action::StallDisk(Server::Leader, lasts);
+    let links = Action::PartitionServer(Server::Leader, Links::Peers, lasts);
+    let race = |holder: Session, stall| {
+        let holder = holder.with(Phase::Hold, AT_GRANT, Action::Pause(stalls_at + BRIEF / 2));
+        let rival =
+            |client| Session { rechecks: true, ..Session::new(client, stalls_at, LEASE / 2) };
+        vec![holder.with(Phase::Hold, Trigger::After(stalls_at), stall), rival(1), rival(2)]
+    };
+    let renews = Session { rechecks: true, hold: 2 * LEASE, ..suite::long_holder(profile, 0, 0) };
+    let releases = Session { skips_last_check: true, ..Session::new(0, 0, stalls_at + 2) };
+    let stalls = [disk].into_iter().chain((profile.servers > 1).then_some(links));
+    stalls.flat_map(|it| [race(renews.clone(), it), race(releases.clone(), it)]).collect()
 }
 
 /// The wall clock of each role jumps in both directions, alone and before the leader is cut off.

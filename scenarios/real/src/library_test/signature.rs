@@ -153,11 +153,18 @@ impl Signature {
             }
             _ => (!is_foreign).then_some(Condition::FaultIn(fault.phase)),
         });
+        // A case uses another lock to make the servers compact their files.
+        let has_names = run.case.contended_locks().len() > 1;
+        let is_churn = has_names
+            && run.history.has_own_servers
+            && run.history.rewrites > 0
+            && faults.clone().any(|it| it.server().is_some());
         let others = [
             (is_release, Condition::ByRelease),
             (is_foreign && !is_release, Condition::ByRenewal),
             (violation.late_extension.is_some() && !is_foreign, Condition::LateExtension),
-            (run.case.contended_locks().len() > 1, Condition::SeveralNames),
+            (has_names && !is_churn, Condition::SeveralNames),
+            (is_churn, Condition::Servers("after-compaction")),
             (run.case.start == Start::Cold, Condition::ColdStart),
             (run.case.shared, Condition::SharedObject),
             (run.case.has_short_lease(), Condition::ShortLease),

@@ -219,7 +219,7 @@ impl<'a> Workload<Runner<'a>> for Library {
                 warnings.push(Warning::new("the-search-did-not-begin", "the search did not begin"));
             }
             Some(search) => warnings.extend(search.unreached().map(Twist::describe).map(|kind| {
-                let text = format!("the search did not reach {kind}");
+                let text = format!("no randomized run had {kind}");
                 Warning::new("the-search-did-not-reach", text).about(kind)
             })),
         }

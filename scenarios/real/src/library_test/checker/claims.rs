@@ -7,9 +7,10 @@
 use super::holds::Hold;
 use super::reference::DRIFT_PERCENT;
 use super::servers::DataLoss;
-use super::{Assumption, Checker, DRIFT, Excuse, Rank, TRANSIENT, Violation};
+use super::{Assumption, Checker, DRIFT, Excuse, Rank, TRANSIENT, USABLE_LEASE, Violation};
 use crate::library_test::case::{Action, BRIEF, LEASE};
 use crate::library_test::history::{CallKind, Disturbance};
+use crate::virtual_time::wire::CONTROL;
 use locklab_contract::time::Time;
 use locklab_driver::declaration::LockClass;
 use locklab_test_report::{BRIEF_OVERLAP, Harm, Rule};
@@ -29,10 +30,12 @@ impl<'a> Checker<'a> {
         let sighted = |at| std::iter::successors(Some(at), |at| Some(cover(*at)?.0.end)).last();
         let claims = self.claims(hold, lost);
         let (last, how) = claims.iter().map(|(times, how)| (*times.end(), how)).max()?;
+        let renewal = self.answered_renewal(hold, successor.granted);
         let summary = format!(
-            "{how} at {last}, {:.3?} after the lock had passed to {}",
+            "{how} at {last}, {:.3?} after the lock had passed to {}{}",
             last.since(successor.granted),
             successor.record.name,
+            renewal.as_deref().unwrap_or_default(),
         );
         let unexcused = |(times, _): &Claim| sighted(*times.start()).filter(|at| at <= times.end());
         let first = claims.iter().filter_map(unexcused).min();
@@ -46,7 +49,7 @@ impl<'a> Checker<'a> {
             (is_brief, BRIEF_OVERLAP),
         ];
         let violation = Violation {
-            cause: self.cause_of_claim(hold, since..=at),
+            cause: self.cause_of_claim(hold, since..=at).filter(|_| renewal.is_none()),
             traits: traits.into_iter().filter_map(|(is_so, name)| is_so.then_some(name)).collect(),
             rank: if is_brief { Rank::Minor } else { Rank::Cause },
             harm: (at < successor.until).then_some(Harm::TwoHolders),
@@ -58,6 +61,27 @@ impl<'a> Checker<'a> {
             ..Violation::new(Rule::LossReported, at, summary)
         };
         Some(violation.excused_by(cover(at).map(|(_, excuse)| *excuse)))
+    }
+
+    /// Describes the holder's last exchange about its lock, if the user's own servers answered it after
+    /// their last fault and within a lease before the loss. The holder was then not cut off from them.
+    fn answered_renewal(&self, hold: &Hold<'a>, lost: Time) -> Option<String> {
+        let (history, record) = (self.history, hold.record);
+        let faults = self.faults(hold, lost).into_iter().filter(|it| it.server().is_some());
+        let healed = faults.map(|it| it.to).max().filter(|_| history.has_own_servers)?;
+        let recent = hold.granted.max(lost - history.ticks(USABLE_LEASE));
+        let requests = history.requests(record.client, recent, lost);
+        let (asked, request) = requests.filter(|(_, it)| it.names(&record.lock)).last()?;
+        let mut replies = history.messages().filter(|(at, it)| {
+            (it.client, it.server, it.is_request) == (record.client, request.server, false)
+                && (asked.max(healed)..lost).contains(at)
+                && it.text != CONTROL
+        });
+        let (at, reply) = replies.next()?;
+        Some(format!(
+            "; at {at}, the servers had answered its `{}` with `{}`",
+            request.text, reply.text
+        ))
     }
 
     /// The claims that were made from the time of a loss.

@@ -119,3 +119,21 @@ fn a_late_grant_is_a_second_holder_if_the_releases_show_that_the_servers_made_it
     assert_eq!(with_releases([done, failed]), Some(Rule::MutualExclusion));
     assert_eq!(with_releases([failed, done]), Some(Rule::TokenOrder));
 }
+
+#[test]
+fn a_holder_whose_renewal_was_answered_is_not_blamed_for_missing_its_isolation() {
+    let faults = [pause(2, 990), fault(980, Action::StallDisk(Server::Leader, 100))];
+    let bug = |answered| {
+        let (_, Entry::Message(renewal)) = request(995, "RENEW L1") else { unreachable!() };
+        let reply = Message { is_request: false, text: "OK".to_owned(), ..renewal };
+        let log = vec![request(995, "RENEW L1"), (time(answered), Entry::Message(reply))];
+        let failover = Duration::from_millis(500);
+        let history = History { log, failover, has_own_servers: true, ..held_at(1250, &faults) };
+        let mut profile = renewed_lease();
+        profile.keeps_locks.failover = true;
+        check(&history, &profile).bug().unwrap().clone()
+    };
+    let [served, isolated] = [1081, 1300].map(bug);
+    assert!(served.summary.ends_with("answered its `RENEW L1` with `OK`"), "{}", served.summary);
+    assert_eq!([served.cause, isolated.cause], [None, Some(Rule::NoticesIsolation)]);
+}
