@@ -1,13 +1,32 @@
 #!/usr/bin/env bash
 # Tests the example service on openraft: the correct one passes, and one that does not sync fails and can be debugged.
+# With `mistakes`, it tests the service on hashicorp/raft instead, without a mistake and with each one.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
 need_virtual_time
-need gdb
 root=$PWD
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
+
+if [ "${1:-}" = mistakes ]; then
+    cargo build --locked --release
+    for patch in /dev/null "$root"/scenarios/library-bugs/raft-service/mistakes/*.patch; do
+        cp -r "$root/scenarios/library-bugs/raft-service" "$scratch/service"
+        cd "$scratch/service"
+        go mod edit -replace "locklab/adapter=$root/scenarios/kits/go"
+        patch --quiet -p1 < "$patch"
+        go build -o leased ./server
+        code=0
+        "$root/target/release/locklab" test . --first --jobs 1 --runs 100 --quiet > log 2>&1 || code=$?
+        [ "$code" = "$([ "$patch" = /dev/null ] && echo 0 || echo 1)" ] || { cat log && echo "$patch: exit code $code" >&2 && exit 1; }
+        echo "${patch##*/}: $(grep '^BUG\|^No bugs' log | head -1)"
+        cd "$root"
+        rm -r "$scratch/service"
+    done
+    exit
+fi
+need gdb
 
 # The client and its test are compiled against the ordinary build, which saves building Locklab a second time.
 cargo build --locked --release --message-format json-render-diagnostics > "$scratch/build.json"

@@ -127,7 +127,11 @@ pub fn facts(library: &str, finding: &TestFinding) -> Vec<(&'static str, String)
     ];
     facts.extend(finding.harms.iter().filter_map(|it| Some(("Later", it.evidence.clone()?))));
     let mut shown = BTreeSet::new();
-    let variants = finding.variants.iter().map(variant).filter(|it| shown.insert(it.clone()));
+    let variants = finding
+        .variants
+        .iter()
+        .map(|it| variant(finding, it))
+        .filter(|it| shown.insert(it.clone()));
     facts.extend(variants.map(|variant| ("Variant", variant)));
     if let Some(name) = &finding.invariant {
         let name = visible(name).into_owned();
@@ -148,9 +152,12 @@ fn listed(faults: &[String], none: &str) -> String {
     if faults.is_empty() { none.to_owned() } else { faults.join(", ") }
 }
 
-fn variant(variant: &Variant) -> String {
+fn variant(finding: &TestFinding, variant: &Variant) -> String {
     let faults = listed(&variant.qualified_faults(), "no fault");
-    let text = format!("{} ({faults}): {}", variant.guarantee, variant.description());
+    let text = match finding.invariant {
+        Some(_) => format!("{faults}: {}", variant.description()),
+        None => format!("{} ({faults}): {}", variant.guarantee, variant.description()),
+    };
     if variant.replay.is_empty() { text } else { format!("{text}; see `{}`", variant.replay) }
 }
 

@@ -95,7 +95,10 @@ fn an_abandoned_job_is_a_warning_unless_delivery_is_at_least_once() {
     };
     if is_installed("redis") {
         let test = "test shop --jobs 1 --first --faults crash --runs 12";
-        project("").expect(test, 0, &["[a-job-is-abandoned-rpoplpush-jobs]", "Never tried"]);
+        let (silent, saved) = (project(""), "not-bugs/shop-a-job-is-abandoned-rpoplpush-jobs");
+        silent.expect(test, 0, &["[a-job-is-abandoned-rpoplpush-jobs]", saved, "Never tried"]);
+        let replayed = ["no check is violated", "warning: worker-", "has ended with the job"];
+        silent.expect(&format!("replay findings/{saved}"), 0, &replayed);
         project("delivery = 'at-least-once'").expect(
             test,
             1,

@@ -173,6 +173,7 @@ pub(super) fn replay(command: &ReplayOptions) -> Result<Option<Exit>, CliError> 
         }
         (Some(it), _) => (format!("{check:?} is still violated: {}", it.summary), Exit::Broken),
         (None, Some(why)) => (format!("{check:?} is not violated, but {why}"), Exit::Undecided),
+        (None, None) if artifact.is_of_warning() => ("no check is violated".to_owned(), Exit::Fine),
         (None, None) => (format!("{check:?} now holds"), Exit::Fine),
     };
     let lines = [format!("{}: {verdict}", application.name())].into_iter().chain(replay.notes);

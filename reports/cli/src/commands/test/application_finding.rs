@@ -36,8 +36,12 @@ impl Subject for Application {
     }
 
     fn note_name(artifact: &ApplicationArtifact, _: &TestFinding, _: usize) -> String {
-        if artifact.is_of_worker_failure() { "worker-failure" } else { "check-did-not-run" }
-            .to_owned()
+        let name = match artifact {
+            _ if artifact.is_of_worker_failure() => "worker-failure",
+            _ if artifact.is_of_warning() => artifact.check(),
+            _ => "check-did-not-run",
+        };
+        name.to_owned()
     }
 
     fn save_note(

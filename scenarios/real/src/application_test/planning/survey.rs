@@ -189,7 +189,7 @@ impl Survey {
         let focus = focus(runner, &case, &history)?;
         let cold = Self::of(application, case.clone(), history, focus.clone());
         let later = match cold.has_work() {
-            _ if file.warm_up.is_some() || cold.why_broken(application).is_some() => None,
+            _ if file.warm_up.is_some() || cold.history.why_broken(application).is_some() => None,
             true => cold.skip_start_up(runner, &case, end)?,
             false if cold.has_ended || file.duration.is_some() => None,
             false if cold.would_wait_in_vain(runner, &case)? => None,
@@ -376,15 +376,9 @@ impl Survey {
             && read.any(|it| application.endpoint_at(*it).is_some() || is_used(it))
     }
 
-    /// How a worker fails, if it cannot start.
-    pub(crate) fn why_broken(&self, application: &Application) -> Option<String> {
-        let (name, worker) = self.history.broken_worker(application)?;
-        Some(format!("{name} fails without any fault: {}", worker.last_failure))
-    }
-
     /// Why the workers seem to do nothing that the checks could notice, if they do not.
     pub(crate) fn why_idle(&self, application: &Application, checked: &History) -> Option<String> {
-        if let Some(why) = self.why_broken(application) {
+        if let Some(why) = self.history.why_broken(application) {
             return Some(why);
         }
         let read = &checked.focus.services;

@@ -30,6 +30,9 @@ pub struct ApplicationArtifact {
     /// Whether its story needs the signs of its run, and therefore a survey.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) follows_sign: bool,
+    /// Whether its run violates no check, and [`check`](Self::check) is the name of a sign's warning.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_of_warning: bool,
     /// The name and the output of each worker, if a worker has failed.
     #[serde(skip)]
     logs: Option<Vec<(String, String)>>,
@@ -70,11 +73,22 @@ impl ApplicationArtifact {
             case: run.case.clone(),
             step: run.case.step().map(str::to_owned),
             follows_sign: run.explanation(check).is_some(),
+            is_of_warning: false,
             logs,
             trace,
             overrides,
             secrets,
         }
+    }
+
+    /// The artifact of a run that has passed, and has shown the sign with this warning.
+    pub(crate) fn of_warning(application: &Application, run: &Run, name: &str) -> Self {
+        Self { follows_sign: true, is_of_warning: true, ..Self::new(application, run, name) }
+    }
+
+    /// Returns true if its run has only led to a warning.
+    pub fn is_of_warning(&self) -> bool {
+        self.is_of_warning
     }
 
     /// The artifact of a run in which a worker has failed to start, or that has ended early.

@@ -143,6 +143,12 @@ impl History {
         machines().find(|((_, spec), _)| is_broken(*spec)).map(|((name, _), it)| (&**name, it))
     }
 
+    /// How a worker fails in a run without faults, if it cannot start.
+    pub(crate) fn why_broken(&self, application: &Application) -> Option<String> {
+        let (name, worker) = self.broken_worker(application)?;
+        Some(format!("{name} fails without any fault: {}", worker.last_failure))
+    }
+
     pub(crate) fn violation(&self, name: &str) -> Option<(Time, &str)> {
         match self.verdicts.get(name)? {
             (at, Verdict::Violated(reason)) => Some((*at, reason)),

@@ -64,8 +64,10 @@ impl<'a> Runner<'a> {
 
     /// Keeps what the workers had done before an error.
     fn keep(&mut self, case: &Case, history: History, error: RealError) -> RealError {
-        let has_begun = !history.workers.is_empty() && !matches!(error, RealError::Stopped);
-        self.unfinished = has_begun.then(|| Run { case: case.clone(), history, is_quick: false });
+        let is_broken = case.faults.is_empty() && history.why_broken(self.application).is_some();
+        let is_of_use =
+            !history.workers.is_empty() && (is_broken || !matches!(error, RealError::Stopped));
+        self.unfinished = is_of_use.then(|| Run { case: case.clone(), history, is_quick: false });
         error
     }
 

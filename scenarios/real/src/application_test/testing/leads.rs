@@ -32,6 +32,8 @@ pub(super) struct Leads<'a> {
     /// The topics of runs that have violated an invariant, and those with a warning.
     harmful: BTreeSet<Topic>,
     warned: BTreeSet<Topic>,
+    /// The names of the warnings whose runs have not been saved yet.
+    pub(super) unsaved: Vec<String>,
     /// Whether all further cases check the claims, because that costs less than repeating them.
     pub(super) checks_every_case: bool,
 }
@@ -42,8 +44,8 @@ fn topic(sign: &Sign) -> Topic {
 
 impl<'a> Leads<'a> {
     pub(super) fn new(application: &'a Application) -> Self {
-        let (pursued, repeated, harmful, warned) = Default::default();
-        Self { application, pursued, repeated, harmful, warned, checks_every_case: false }
+        let (pursued, repeated, harmful, warned, unsaved) = Default::default();
+        Self { application, pursued, repeated, harmful, warned, unsaved, checks_every_case: false }
     }
 
     /// Removes the checks of claims from the violations of a run, if a finding already shows the harm.
@@ -119,7 +121,7 @@ impl<'a> Leads<'a> {
         let warning = |kind, advice: &str| {
             Warning::new(kind, format!("{text}, {after}{step}{advice}")).about(&sign.subject)
         };
-        tally.warn(match sign.kind {
+        let warning = match sign.kind {
             Kind::TwoHolders => Warning::new("two-workers-hold-one-lock", &*text).about(&request()),
             Kind::Leak => Warning::new("a-lock-stays-taken", &*text).about(&request()),
             Kind::Intrusion => warning("another-worker-changes-a-lock", ""),
@@ -129,7 +131,10 @@ impl<'a> Leads<'a> {
                 ". If no job may be lost, set `delivery = \"at-least-once\"` in app.toml",
             ),
             Kind::Silence | Kind::Stall => warning("a-worker-stops-a-step", ""),
-        });
+        };
+        let (name, known) = (warning.name.clone(), tally.report.warnings.0.len());
+        tally.warn(warning);
+        self.unsaved.extend((tally.report.warnings.0.len() > known).then_some(name));
         // Each request for a session's lock has its own warning.
         let is_final = !matches!(sign.kind, Kind::TwoHolders | Kind::Leak);
         self.warned.extend(is_final.then(|| topic(sign)));

@@ -2,12 +2,16 @@
 
 use super::cause::Violation;
 use super::tester::{Knowledge, Tester, witness};
+use crate::application_test::checking::claims::describe;
 use crate::application_test::checking::outcome::Verdict;
 use crate::application_test::description::application::{Application, failure};
+use crate::application_test::observation::claims::Strength;
 use crate::application_test::planning::{Standard, Survey, enumerated};
 use crate::application_test::reporting::artifact::{ApplicationArtifact, ApplicationReplay, hash};
 use crate::application_test::reporting::story::{finding, outline, story};
-use crate::application_test::running::{Fault, MAX_EXTRA_ATTEMPTS, Mode, Patience, Run, Runner};
+use crate::application_test::running::{
+    Fault, History, MAX_EXTRA_ATTEMPTS, Mode, Patience, Run, Runner,
+};
 use crate::campaign::ReplayLimits;
 use crate::campaign::findings::Cause as _;
 use crate::campaign::replay::Outcome;
@@ -70,13 +74,10 @@ impl ApplicationArtifact {
         let patience = if hash(&run) == self.hash { Patience::Jump } else { Patience::WaitAndJump };
         let run = runner.outlast(run, &self.check, patience)?;
         let case = run.case.clone();
-        if let Some((name, worker)) =
-            run.history.broken_worker(application).filter(|_| case.faults.is_empty())
-        {
-            let why = format!("{name} fails without any fault: {}", worker.last_failure);
+        if let Some(why) = run.history.why_broken(application).filter(|_| case.faults.is_empty()) {
             return Ok((run, Similar::Inconclusive(why)));
         }
-        if fails(&run) || hash(&run) == self.hash {
+        if fails(&run) || hash(&run) == self.hash || self.is_of_warning() {
             return Ok((run, Similar::Passed(0)));
         }
         // The programs have changed, so the faults may have missed their messages. A shrunk fault
@@ -160,7 +161,7 @@ impl ApplicationArtifact {
         let doubt = match run.history.verdicts.get(&self.check) {
             Some((_, Verdict::Failed(why))) => Some(format!("it could not be checked: {why}")),
             Some((_, Verdict::Held | Verdict::Violated(_))) => None,
-            _ => Some("it was not checked".to_owned()),
+            _ => (!self.is_of_warning()).then(|| "it was not checked".to_owned()),
         };
         let (passed, doubt) = match similar {
             Similar::Passed(count) => (count, doubt),
@@ -174,12 +175,11 @@ impl ApplicationArtifact {
         ];
         let story =
             finding.as_ref().map_or_else(|| story(runner, &run, None), |it| it.story.clone());
-        Ok(ApplicationReplay {
-            finding,
-            story,
-            doubt,
-            notes: notes.into_iter().flatten().collect(),
-        })
+        let History { signs, end, .. } = &run.history;
+        let signs = signs.iter().filter(|it| self.is_of_warning() && it.strength > Strength::Hint);
+        let signs = signs.map(|it| describe(application, run.history.operations(), it, *end));
+        let notes = notes.into_iter().flatten().chain(signs.map(|it| format!("warning: {it}")));
+        Ok(ApplicationReplay { finding, story, doubt, notes: notes.collect() })
     }
 
     /// Shrinks the case with at most this many runs. Returns `None` if it no longer fails.

@@ -114,7 +114,7 @@ impl<'a> Tester<'a> {
 impl workload::Runner for Tester<'_> {
     type Case = Case;
     type Run = Trial;
-    /// The name of the check. It is empty for a run that has ended early.
+    /// The name of the check, or of a sign's warning. It is empty for a run that has ended early.
     type Violation = String;
     type Cause = Violation;
     type Artifact = ApplicationArtifact;
@@ -218,12 +218,12 @@ impl workload::Runner for Tester<'_> {
     fn describe(&self, witness: &Witness<Self>) -> (TestFinding, ApplicationArtifact) {
         let (run, name, application) =
             (&witness.run.run, &witness.violation, self.runner.application);
-        match name.is_empty() {
-            true => self.describe_failure(run),
-            false => {
-                (outline(application, run, name), ApplicationArtifact::new(application, run, name))
-            }
-        }
+        let artifact = match name {
+            _ if name.is_empty() => return self.describe_failure(run),
+            _ if run.history.verdicts.contains_key(name) => ApplicationArtifact::new,
+            _ => ApplicationArtifact::of_warning,
+        };
+        (outline(application, run, name), artifact(application, run, name))
     }
 
     fn explain(&mut self, shrunk: &Shrunk<Self>) -> (TestFinding, ApplicationArtifact) {

@@ -67,14 +67,16 @@ pub fn test(
     let (stop, startup) = application.timing();
     Budget::enforce(settings, stop, startup, |budget| {
         let mut tester = Tester::new(application, None);
-        let (plan, mut report) = (plan(&mut tester, budget.options), empty_report(application));
+        let (mut plan, mut report) = (plan(&mut tester, budget.options), empty_report(application));
         // A worker has failed to start, or has kept the run from going on.
-        let failed = tester
-            .runner
-            .unfinished
-            .take()
-            .filter(|_| !budget.is_interrupted())
-            .map(|it| tester.describe_failure(&it));
+        let mut failed = tester.runner.unfinished.take();
+        if budget.is_interrupted() {
+            // Its restarts may have taken all the time.
+            let why = failed.as_ref().and_then(|it| it.history.why_broken(application));
+            failed = failed.filter(|_| why.is_some());
+            plan = why.map(Preparation::Pointless).map_or(plan, Ok);
+        }
+        let failed = failed.map(|it| tester.describe_failure(&it));
         let replay = failed.and_then(|(finding, artifact)| {
             observer.save_note(&stamp(report.clone(), budget), &finding, &artifact)
         });
@@ -112,7 +114,7 @@ enum Preparation<'a> {
 fn plan<'a>(tester: &mut Tester<'a>, options: &TestOptions) -> Result<Preparation<'a>, RealError> {
     let runner = &mut tester.runner;
     let (application, mut survey) = (runner.application, Survey::take(runner, options.seed)?);
-    if let Some(problem) = survey.why_broken(application) {
+    if let Some(problem) = survey.history.why_broken(application) {
         runner.unfinished =
             Some(Run { case: survey.base, history: survey.history, is_quick: false });
         return Ok(Preparation::Pointless(problem));
@@ -288,6 +290,7 @@ impl<'a> Workload<Tester<'a>> for Workers<'a> {
             let survey = &self.knowledge.survey;
             let trace = survey.trace(&run.history);
             seen.follow_ups.extend(self.leads.follow(survey, tier, (run, &trace), tally));
+            seen.notes.extend(self.leads.unsaved.drain(..).map(|name| (name, 0)));
             // Otherwise it may repeat a run that has had its further cases.
             if tier != Some(Tier::Leads) || run.case.checks_claims == survey.base.checks_claims {
                 self.search.observe(survey, &run.case, &run.history, &trace);
@@ -311,6 +314,8 @@ impl<'a> Workload<Tester<'a>> for Workers<'a> {
             );
             tally.report.adapter_checks.push(doubt("every check runs", problem));
         }
+        let warnings = tally.report.warnings.0.iter_mut();
+        warnings.filter(|it| it.name == *name).for_each(|it| it.text += see);
     }
 
     fn is_exhausted(&self, report: &TestReport) -> bool {
