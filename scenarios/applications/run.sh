@@ -13,7 +13,7 @@
 #   BARE      if set, the invariants and `progress` are removed. A miss is then no unexpected result.
 #   JOBS      the threads of each test. With 1, the runs to a finding do not depend on the machine's speed.
 #
-# It needs the servers of reports/scripts/install-servers.sh, curl, Go, npm, a JDK, Maven, and the packages in apscheduler/requirements.txt.
+# It needs the servers of reports/scripts/install-servers.sh, curl, micromamba, Go, npm, a JDK, Maven, and the packages in apscheduler/requirements.txt.
 # Its Python needs redis, psycopg and PyMySQL.
 set -euo pipefail
 here=$(realpath "$(dirname "${BASH_SOURCE[0]}")")
