@@ -6,7 +6,7 @@ from waitress import serve
 
 app = Flask(__name__)
 engine = create_engine(
-    os.environ["DATABASE_URL"],
+    os.environ["DATABASE_URL"].replace("postgresql:", "postgresql+psycopg2:"),
     connect_args={"options": "-c idle_in_transaction_session_timeout=20s"},
 )
 FIXED = os.environ["FIXED"] == "1"

@@ -29,7 +29,7 @@ pub struct ApplicationScenario(Table);
 
 pub(crate) fn write(application: &Application, case: &Case) -> String {
     let (mut top, mut text) = (table(json!(case)), String::new());
-    top.remove("faults");
+    top.retain(|key, _| !["faults", "checks_claims"].contains(&&**key));
     let readable = |(key, value): (String, Value)| match key.strip_suffix("_ms") {
         Some(key) => (key.to_owned(), MILLISECONDS.write(&value)),
         None => (key, value),
@@ -180,16 +180,9 @@ impl ApplicationScenario {
     /// If the file does not fit the application, a fault finds no such message, or a run ends early.
     pub fn run(&self, application: &Application) -> Result<ApplicationReplay, RealError> {
         let invalid = |why| failure("run the scenario", why);
-        let (asked, mut runner) = (
-            self.case(application).map_err(|why| invalid(why.to_string()))?,
-            Runner::new(application),
-        );
-        let mut asked = asked;
-        let file = &application.file;
-        asked.checks_claims |= file.invariants.is_empty() && file.progress.is_none();
-        if asked.checks_claims {
-            Survey::take(&mut runner, asked.seed)?;
-        }
+        let asked = self.case(application).map_err(|why| invalid(why.to_string()))?;
+        let (asked, mut runner) = (Case { checks_claims: true, ..asked }, Runner::new(application));
+        Survey::take(&mut runner, asked.seed)?;
         let case = runner.aim(asked.clone(), 0, None)?;
         let is_found = |it: &&Fault| {
             case.faults.iter().any(|new| (&new.message, new.worker) == (&it.message, it.worker))
