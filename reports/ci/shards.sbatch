@@ -6,7 +6,7 @@
 #
 # To repeat a failed shard, give its number: sbatch --array=7 shards.sbatch
 # To test new seeds: sbatch shards.sbatch --first-seed 1001
-# To try it: SEEDS=40 sbatch shards.sbatch --protocol ttl --scenario calm
+# To try it: SEEDS=40 sbatch shards.sbatch ttl --scenario calm
 # Adjust --time, and --mem of both jobs, to the number of seeds.
 #SBATCH --job-name=locklab
 #SBATCH --array=1-8

@@ -12,7 +12,7 @@ inputs:
     default: ""
   compare:
     description: >-
-      The arguments for `locklab compare` that the baseline was made with, such as `--protocol raft --scenario calm`
+      The arguments for `locklab compare` that the baseline was made with, such as `raft --scenario calm`
     default: ""
   locklab:
     description: >-
