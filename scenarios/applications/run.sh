@@ -66,7 +66,7 @@ declare -A reasons=(
     [rq]='is lost, with status b.queued., after a (crash|connection reset)'
     [saq-restart]='mail got no request .* after a (server crash|connection reset and a connection reset)'
     [script-cache-restart]='finished work stays at .* after a server crash'
-    [stale-watch-retry]='have not finished.* after a race'
+    [stale-watch-retry]='have not finished.* after a (race|pause).* deferred.* EXEC => .nil'
     [tokio-slow-call]='imported twice, after a delay of 6'
     [two-leaders]='after a connection reset and a race'
     [waffle-stale-cache]='users get the opposite, after a race'

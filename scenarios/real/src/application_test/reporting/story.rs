@@ -114,7 +114,9 @@ pub(crate) fn outline(application: &Application, run: &Run, name: &str) -> TestF
 /// The [`outline`] of a violation, with its story.
 pub(crate) fn finding(runner: &mut Runner<'_>, run: &Run, name: &str) -> TestFinding {
     let mut finding = outline(runner.application, run, name);
-    finding.story.splice(..0, story(runner, run, run.history.violation(name)));
+    let later = run.history.retries.get(name).map_or("", |it| &it.reason);
+    let violation = run.history.violation(name).map(|(at, why)| (at, words::lasting(why, later)));
+    finding.story.splice(..0, story(runner, run, violation.as_ref().map(|it| (it.0, &*it.1))));
     finding
 }
 

@@ -25,7 +25,7 @@ pub(crate) enum Entry {
 }
 
 /// How long a failing check has been retried.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Retries {
     /// The time from the end of the faults to the last attempt.
     pub(super) waited: Duration,
@@ -33,6 +33,8 @@ pub(crate) struct Retries {
     pub(super) jump: Duration,
     /// Whether the last attempt has succeeded.
     pub(super) has_held: bool,
+    /// What an invariant has said in the last attempt that failed.
+    pub(crate) reason: String,
     /// How far the run has been continued beyond its recovery time, if at all.
     pub(super) continued: Option<Patience>,
 }

@@ -139,6 +139,6 @@ impl Runner<'_> {
         how: Continuation,
     ) -> Result<Retries, RealError> {
         let history = self.simulate(case, Mode::Continue(check, how))?;
-        Ok(history.retries.get(check).copied().unwrap_or_default())
+        Ok(history.retries.get(check).cloned().unwrap_or_default())
     }
 }

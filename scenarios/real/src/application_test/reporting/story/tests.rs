@@ -302,3 +302,13 @@ listening
         ]
     );
 }
+
+#[test]
+fn a_job_that_finishes_later_is_not_the_harmed_one() {
+    let first = |later| {
+        let reason = super::words::lasting("unfinished: job-71a, job-92b", later);
+        super::words::ids(&reason)[0].0.to_owned()
+    };
+    let laters = ["unfinished: job-55c, job-92b", "unfinished: job-55c", ""];
+    assert_eq!(laters.map(first), ["job-92b", "job-71a", "job-71a"]);
+}

@@ -49,6 +49,15 @@ pub(super) fn values(reason: &str) -> Vec<&str> {
     values
 }
 
+/// A check's message without the ids that a `later` one no longer has, if it still has others. Those
+/// jobs were only in progress.
+pub(super) fn lasting(reason: &str, later: &str) -> String {
+    let (kept, finished): (Vec<_>, Vec<_>) =
+        tokens(reason).filter(|it| is_identifier(it)).partition(|it| mentions(later, it));
+    let finished = finished.into_iter().filter(|_| !kept.is_empty());
+    finished.fold(reason.to_owned(), |text, id| text.replace(id, ""))
+}
+
 /// The words of a check's message that may be the id of a job, best first. A number that is not
 /// quoted or assigned may be a count, so it comes with the word before it, which its message must have too.
 pub(super) fn ids(reason: &str) -> Vec<(&str, &str)> {

@@ -55,14 +55,25 @@ impl<'a> Driver<'a> {
         let history = &self.history;
         let names = history.verdicts.keys().filter(|it| history.violation(it).is_some());
         let retries = Retries { waited: self.now().since(history.healed), ..Retries::default() };
-        let open = names.filter(|it| self.may_end(it)).map(|it| (it.clone(), retries));
+        let open = names.filter(|it| self.may_end(it)).map(|it| (it.clone(), retries.clone()));
         self.history.retries = open.collect();
     }
 
     /// `count` is the amount of finished work at the end of the final checks.
-    fn holds(&mut self, name: &str, count: Option<f64>) -> Result<bool, RealError> {
-        Ok(match self.invariant(name) {
-            Some(invariant) => self.check(invariant)? == Verdict::Held,
+    fn attempt(
+        &mut self,
+        name: &str,
+        count: Option<f64>,
+        retries: &mut Retries,
+    ) -> Result<(), RealError> {
+        retries.has_held = match self.invariant(name) {
+            Some(invariant) => match self.check(invariant)? {
+                Verdict::Violated(reason) => {
+                    retries.reason = reason;
+                    false
+                }
+                verdict => verdict == Verdict::Held,
+            },
             None if name == RECOVERY => {
                 self.failing_worker(self.history.healed).is_none()
                     && self.abandoned_worker().is_none()
@@ -71,12 +82,13 @@ impl<'a> Driver<'a> {
                 self.signs().iter().all(|it| it.kind != kind)
             }
             None => self.count()?.and_then(Result::ok) > count,
-        })
+        };
+        Ok(())
     }
 
     /// Continues the run, and records in its [`Retries`] whether a check comes to hold.
     pub(super) fn continue_run(&mut self, name: &str, how: Continuation) -> Result<(), RealError> {
-        let mut retries = self.history.retries.get(name).copied().unwrap_or_default();
+        let mut retries = self.history.retries.get(name).cloned().unwrap_or_default();
         let result = self.retry(name, how, &mut retries);
         self.history.retries.insert(name.to_owned(), retries);
         // Programs that do not survive the wait or the jump have not recovered.
@@ -107,7 +119,7 @@ impl<'a> Driver<'a> {
                 || self.machines.control().steps() >= last_step
                 || self.starts() >= last_start;
             if is_over || waited >= due {
-                retries.has_held = self.holds(name, count)?;
+                self.attempt(name, count, retries)?;
                 retries.waited = waited;
                 due = waited * 3 / 2;
                 is_over |= retries.has_held;
@@ -130,7 +142,7 @@ impl<'a> Driver<'a> {
                 self.machines.world().advance_clocks(jump / JUMPS);
                 self.advance_unrecorded(self.time_to_react())?;
             }
-            retries.has_held = self.holds(name, count)?;
+            self.attempt(name, count, retries)?;
             retries.jump += jump;
             if retries.has_held {
                 break;
