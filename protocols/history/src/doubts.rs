@@ -54,6 +54,10 @@ impl RecordedHistory {
                         "no lock has two clients; join the logs of all clients, each under its own name",
                     );
                 }
+                (None, Verdict::Unknown { reason }) if let Some(unread) = self.unread.first() => {
+                    let reason = format!("{reason}; line {} {ADVICE}", unread.line);
+                    *verdict = Verdict::Unknown { reason };
+                }
                 (None, _) => {}
             }
         }

@@ -1,6 +1,6 @@
 //! Finds events in the messages that programs log.
 
-use crate::columns::Field;
+use crate::columns::{Field, is_among};
 use crate::log::record::is_level;
 use crate::words::{Meaning, Stage, Verb, is_lock_noun};
 use std::str::FromStr;
@@ -55,6 +55,7 @@ pub struct EventPattern {
 /// An event, with the fields that its message gives.
 pub(crate) struct Found<'a> {
     pub(crate) meaning: Meaning,
+    /// [`Field::Ignore`] has the words after a name that ends the pattern.
     pub(crate) fields: Vec<(Field, &'a str)>,
     /// The index of the user's pattern that matched.
     pub(crate) pattern: Option<usize>,
@@ -137,6 +138,20 @@ fn word_length(text: &str) -> usize {
     quotation('"').or_else(|| quotation('\'')).or_else(|| Some(word()?.0)).unwrap_or(text.len())
 }
 
+/// Returns the words at the start of a text that could continue a name before it.
+fn continuation(text: &str) -> &str {
+    let is_part = |word: &&str| {
+        word.starts_with(is_word)
+            && !word.contains('=')
+            && !is_among(&word.to_ascii_lowercase(), "after at by for from in on to until with")
+    };
+    let text = text.split([',', ';']).next().unwrap_or(text);
+    let text = text.trim_start().trim_end_matches(['.', ' ']);
+    let length: usize =
+        text.split_inclusive(' ').take_while(|it| is_part(&it.trim())).map(str::len).sum();
+    text[..length].trim_end()
+}
+
 impl EventPattern {
     /// Returns true if its text is the same in every encoding that extends ASCII.
     pub fn is_ascii(&self) -> bool {
@@ -163,14 +178,22 @@ impl EventPattern {
         let mut fields = Vec::new();
         for (field, after) in &self.rest {
             at = lower.len() - lower[at..].trim_start().len();
+            let word = &lower[at..at + word_length(&lower[at..])];
             let length = match after.as_str() {
-                "" => word_length(&lower[at..]),
-                after => lower[at..].find(after)?,
+                "" => word.len(),
+                // In `{lock}:`, the name may have colons too.
+                after => {
+                    word.strip_suffix(after).map(str::len).or_else(|| lower[at..].find(after))?
+                }
             };
             let value = text[at..at + length].trim_end_matches([':', ',', ';', '.']);
             let value = value.trim_matches(['"', '\'']);
             fields.push((*field, Some(value).filter(|value| !value.is_empty())?));
             at += length + after.len();
+            if *field == Field::Lock && after.is_empty() {
+                let is_open = word.ends_with(is_word);
+                fields.push((Field::Ignore, if is_open { continuation(&text[at..]) } else { "" }));
+            }
         }
         Some(fields)
     }

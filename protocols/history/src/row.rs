@@ -93,7 +93,9 @@ impl<'a> Row<'a> {
     /// Either may be empty.
     pub(crate) fn client(&self) -> (&'a str, Cow<'a, str>) {
         if let Some((_, name)) = self.from_message.iter().find(|it| it.0 == Field::Client) {
-            return ("", (*name).into());
+            // Each host numbers its own processes.
+            let is_number = name.bytes().all(|it| it.is_ascii_digit());
+            return (if is_number { &self.origin.client } else { "" }, (*name).into());
         }
         let (outer, own) = (&*self.origin.client, self.joined(Field::Client));
         match () {

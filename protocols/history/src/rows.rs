@@ -25,6 +25,9 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use unread::Candidate;
 
+/// The field with the words that follow the name of a lock in a message.
+const REST: &str = "next-words";
+
 /// Collects rows into a history.
 #[derive(Default)]
 pub(crate) struct Rows {
@@ -236,6 +239,11 @@ impl Rows {
                 None => label(name, cell),
             }
         }
+        if let Some((_, words)) = row.from_message.iter().find(|it| it.0 == Field::Ignore) {
+            // A release without the words of its grant shows that they are no part of the name.
+            let words = if words.is_empty() { "-" } else { words };
+            labels.extend(reading.labels.label(REST, words, false, choices));
+        }
         detail.labels = reading.labels.number(labels);
         Ok(())
     }
@@ -272,6 +280,9 @@ impl Rows {
         let Self { mut source, clients, locks, .. } = self;
         source.clients = clients.finish(&mut source.operations);
         source.locks = locks.into_iter().map(|(name, at)| (LockId::at(at), name)).collect();
+        if ColumnChoice::of(&reading.options.columns, Field::Lock).any(|it| it.is_for(REST)) {
+            reading.labels.split(REST, &mut source);
+        }
         Ok(source)
     }
 

@@ -146,7 +146,11 @@ pub(super) const MISSING_PACKAGE: [(&str, &str, &str); 2] =
 /// Adds the fix to the end of an adapter's log, if that reports a missing package.
 pub(super) fn with_install_hint(mut tail: Vec<String>) -> Vec<String> {
     let missing = MISSING_PACKAGE.iter().find(|it| tail.iter().any(|line| line.contains(it.0)));
+    let is_kit = tail.iter().any(|line| line.contains("No module named 'locklab_adapter'"));
     tail.extend(missing.map(|(_, installer, path)| {
+        if is_kit {
+            return format!("Locklab adds that module to {path}, so `command` must not replace it");
+        }
         format!(
             "install the package of that module with {installer}, or add its directory to {path}"
         )

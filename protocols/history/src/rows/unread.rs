@@ -18,6 +18,9 @@ use locklab_core::spec::linearizable::LockAction;
 pub(crate) const ADVICE: &str = "looks like a lock event, but could not be read; describe it as \
     in `--event 'acquired=took {lock}'`, or skip it with `--event 'ignore=TEXT'`";
 
+const FAILED_RELEASES: [&str; 4] =
+    ["failed to release", "unable to release", "could not release", "cannot release"];
+
 /// What a line seems to say about its client.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Claim {
@@ -72,6 +75,11 @@ impl Resemblance {
 
     fn of_words(lower: &str, has_lock: bool) -> Option<Self> {
         let words = || lower.split_ascii_whitespace();
+        // The client has acted as the holder until then.
+        if FAILED_RELEASES.iter().any(|it| lower.contains(it)) {
+            let has_noun = has_lock || words().any(is_lock_noun);
+            return Some(Self { claim: Claim::Stopped, has_noun });
+        }
         words().find(|word| verb(word).is_some())?;
         let words = Vec::from_iter(words());
         let has_noun = has_lock || words.iter().any(|word| is_lock_noun(word));

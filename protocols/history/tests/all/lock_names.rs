@@ -86,3 +86,55 @@ fn a_name_can_have_several_columns() {
     assert_mentions(&found, &["a and d both held x/p"]);
     assert!(!found.contains("overlaps:"), "{found}");
 }
+
+const EVENTS: &str = "event acquired=Acquired lock {lock}; event released=Released lock {lock}";
+
+/// The holds of two hosts overlap. Each has the ends of its two messages.
+fn overlap(first: [&str; 2], second: [&str; 2]) -> String {
+    format!(
+        "a.log:2027-01-07 02:00:00,012 INFO [pid 7] Acquired lock {}
+a.log:2027-01-07 02:00:10,012 INFO [pid 7] Released lock {}
+b.log:2027-01-07 02:00:03,012 INFO [pid 7] Acquired lock {}
+b.log:2027-01-07 02:00:13,012 INFO [pid 7] Released lock {}\n",
+        first[0], first[1], second[0], second[1]
+    )
+}
+
+#[test]
+fn the_words_after_a_captured_name_may_belong_to_it() {
+    let text = overlap(["run 42 (ttl=30s)", "run 42"], ["run 43 (ttl=30s)", "run 43"]);
+    assert_eq!(verdicts(&text, EVENTS), "unknown unknown");
+    assert_mentions(&explanation(&text, EVENTS), &["`--column lock=next-words`"]);
+    let with = |choice| verdicts(&text, &format!("{EVENTS}; column {choice}=next-words"));
+    assert_eq!(with("lock"), "not-exercised not-exercised");
+    assert!(with("ignore").ends_with("broken"));
+    for (first, second) in [
+        (["run 42"; 2], ["run 42"; 2]),
+        (["run after 3 attempts", "run"], ["run after 1 attempt", "run"]),
+        (["run quickly", "run"], ["run slowly", "run"]),
+    ] {
+        assert!(verdicts(&overlap(first, second), EVENTS).ends_with("broken"), "{first:?}");
+    }
+}
+
+#[test]
+fn a_name_may_contain_the_sign_that_ends_it() {
+    let options = "event acquired=Acquired lock {lock}; event released=Released lock {lock}:";
+    let hold = ["billing:invoices", "billing:invoices: done"];
+    assert!(verdicts(&overlap(hold, hold), options).ends_with("broken"));
+}
+
+#[test]
+fn processes_with_one_number_on_two_hosts_are_two_clients() {
+    let options =
+        EVENTS.replace("=Acq", "=pid {client}] Acq").replace("=Rel", "=pid {client}] Rel");
+    assert!(verdicts(&overlap(["run"; 2], ["run"; 2]), &options).ends_with("broken"));
+}
+
+#[test]
+fn a_failed_release_is_not_skipped() {
+    let text = overlap(["run"; 2], ["run"; 2]).replacen("Released", "Failed to release", 1);
+    assert_mentions(&explanation(&text, EVENTS), &["line 2 looks like a lock event"]);
+    let options = format!("{EVENTS}; event lost=Failed to release lock {{lock}}");
+    assert!(verdicts(&text, &options).ends_with("broken"));
+}
