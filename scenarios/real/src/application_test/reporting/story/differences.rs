@@ -118,6 +118,7 @@ impl<'a> Runs<'a> {
                 .iter()
                 .rposition(|it| it.is_change() && it.object() == object)
                 .filter(|it| *it < self.start)
+                .filter(|it| !self.steps[*it].requests.iter().any(|it| it.changes_schema))
         };
         loops.retain(|it| {
             !self.steps[*it].object().is_empty() && !self.is_bystander(&self.steps[*it])

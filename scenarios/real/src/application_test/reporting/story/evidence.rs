@@ -44,6 +44,8 @@ pub(super) enum Absence<'a> {
     Periodic {
         step: &'a Step,
         period: Duration,
+        /// Whether the period is that of all workers together.
+        is_shared: bool,
         last: Option<Time>,
     },
 }

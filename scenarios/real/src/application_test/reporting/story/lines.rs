@@ -134,7 +134,10 @@ impl Writer<'_> {
         let peer = if let Role::Exchange(peer) = step.role { self.nodes.name(peer) } else { "" };
         let length = if matches!(absence, Absence::Once(_)) { SQL } else { WRITE };
         let request = words::shorten(&self.request(step), length, &self.values);
-        let sends = format!("{} sends {peer} {request}", self.nodes.name(step.slot));
+        let sends = match absence {
+            Absence::Periodic { is_shared: true, .. } => format!("a worker sends {peer} {request}"),
+            _ => format!("{} sends {peer} {request}", self.nodes.name(step.slot)),
+        };
         let Absence::Periodic { period, last, .. } = absence else {
             let reply = words::shorten(step.reply(), TEXT, &self.values);
             let reply = if reply.is_empty() { reply } else { format!(" => {reply}") };

@@ -26,8 +26,9 @@ fn period<'a>(steps: impl Iterator<Item = &'a Step>) -> Option<Duration> {
 }
 
 impl<'a> Runs<'a> {
-    /// The first step and the period of each kind that goes on after `late` only without faults, in one worker or in all.
-    fn missing(&self, late: Time, slot: Option<usize>) -> Vec<(&'a Step, Duration)> {
+    /// The first step and the period of each kind that goes on after `late` only without faults, in one worker or in all,
+    /// and whether several workers share that period.
+    fn missing(&self, late: Time, slot: Option<usize>) -> Vec<(&'a Step, Duration, bool)> {
         let is_request = |it: &&Step| {
             it.is_exchange()
                 && it.request.is_some()
@@ -46,7 +47,14 @@ impl<'a> Runs<'a> {
             let needed = if has_recurred || slot.is_some() { LOOP } else { 1 };
             alike.clone().filter(|it| it.at >= late).nth(needed - 1)?;
             let of_worker = period(alike.clone().filter(|it| it.slot == first.slot));
-            Some((first, of_worker.or_else(|| period(alike))?))
+            // The copies of a worker share its work, but each has its own polls.
+            let has_copies = alike.clone().any(|it| it.slot != first.slot && it.is_change());
+            let is_shared = has_copies && first.is_change() || of_worker.is_none();
+            Some((
+                first,
+                if is_shared { period(alike) } else { of_worker }?,
+                is_shared && has_copies,
+            ))
         });
         periodic.take(MAX_MISSING).collect()
     }
@@ -64,13 +72,17 @@ impl<'a> Runs<'a> {
             self.last_requests(picks);
         }
         let mut stopped = Vec::new();
-        for (step, period) in missing {
+        for (step, period, is_shared) in missing {
             let is_alike =
                 |it: &Step| it.kind == step.kind && slot.is_none_or(|own| own == it.slot);
             let last = self.steps.iter().rposition(is_alike);
             stopped.extend(last);
-            let absence =
-                Absence::Periodic { step, period, last: last.map(|it| self.steps[it].at) };
+            let absence = Absence::Periodic {
+                step,
+                period,
+                is_shared,
+                last: last.map(|it| self.steps[it].at),
+            };
             picks.push(Pick { absence: Some(absence), ..Pick::step(Tier::Data, self.start) });
         }
         // The others usually depend on the request that fetches a job or takes a lock.
@@ -78,6 +90,7 @@ impl<'a> Runs<'a> {
         let note = "the last request of this kind; without faults, they go on".to_owned();
         let last = stopped.into_iter().min_by_key(rank);
         picks.extend(last.map(|it| Pick::step(Tier::Data, it).noted(note)));
+        picks.extend(last.and_then(|it| self.end_of_round(it)));
         // What still goes on shows which workers are alive, and what their searches fail to find.
         let is_late =
             |it: &Step| it.at >= late && it.is_exchange() && it.reply.is_some() && !it.is_commit();
@@ -93,6 +106,19 @@ impl<'a> Runs<'a> {
         });
         alive.sort_by_key(|it| (!self.steps[*it].is_denied, !self.steps[*it].is_write));
         picks.extend(alive.into_iter().take(FEW).map(|it| Pick::counted(tier, it)));
+    }
+
+    /// The last of the requests that a worker sends right after this one. Its reply often decides when
+    /// the worker wakes up.
+    fn end_of_round(&self, first: usize) -> Option<Pick<'a>> {
+        let (start, mut previous) = (&self.steps[first], self.steps[first].end());
+        let own = self.positions(first + 1, |it| it.slot == start.slot && it.is_exchange());
+        let round = own.take_while(|it| {
+            let step = &self.steps[*it];
+            step.at < std::mem::replace(&mut previous, step.end()) + MIN_PERIOD
+        });
+        let last = round.filter(|it| !self.steps[*it].is_commit()).last()?;
+        Some(Pick::step(Tier::Data, last).noted("the last request of this round".to_owned()))
     }
 
     /// The last requests of each worker that is still running. They show what it is waiting for.

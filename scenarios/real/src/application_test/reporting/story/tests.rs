@@ -312,3 +312,32 @@ fn a_job_that_finishes_later_is_not_the_harmed_one() {
     let laters = ["unfinished: job-55c, job-92b", "unfinished: job-55c", ""];
     assert_eq!(laters.map(first), ["job-92b", "job-71a", "job-71a"]);
 }
+
+#[test]
+fn a_stall_shows_the_request_that_ends_the_last_round_and_the_period_of_shared_work() {
+    let program = |run: &mut Run, has_fault: bool| {
+        run.script.redis("GET version", "$-1");
+        if has_fault {
+            run.pause();
+            run.script.redis("RPOP jobs", "$-1");
+            run.script.redis("ZCARD timers", ":0");
+            for _ in 0..6 {
+                run.script.sleep(20_000);
+                for request in ["GET a", "GET b", "GET c"] {
+                    run.script.redis(request, "$-1");
+                }
+            }
+        }
+        for round in (0..12).filter(|_| !has_fault) {
+            run.script.worker = round % 2;
+            run.script.sleep(9_996);
+            run.script.redis("RPOP jobs", "$-1");
+            run.script.redis("SET tick yes", "+OK");
+        }
+    };
+    let phrases = [
+        "ZCARD timers => 0\n (^ the last request of this round)",
+        "every 10 s without faults, a worker sends redis SET tick yes",
+    ];
+    expect(&story(program, "no work is finished"), &phrases, &[]);
+}
