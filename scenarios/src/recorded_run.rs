@@ -6,6 +6,7 @@
 //! are stored, if they fit. The run is executed again for each output that needs more.
 
 use locklab_contract::time::Time;
+use locklab_core::spec::Verdict;
 use locklab_sim::outcome::TraceEntry;
 use locklab_sim::trace::Routine;
 use locklab_sim::{Recording, RunOutcome};
@@ -125,7 +126,11 @@ impl<'a> RepeatableRun<'a> {
     }
 
     fn repeat(&self, routine: Routine, listener: &mut dyn FnMut(&TraceEntry)) -> RunOutcome {
-        (self.play)(Recording::Thinned(routine, &mut |event| {
+        // The monitors count towards the memory limit, so a run that stopped early needs them to stop again.
+        let is_unknown = |verdict| matches!(verdict, &Verdict::Unknown { .. });
+        let may_be_cut = self.outcome.verdicts.values().any(is_unknown);
+        let recording = if may_be_cut { Recording::Thinned } else { Recording::Unchecked };
+        (self.play)(recording(routine, &mut |event| {
             listener(&event);
             ControlFlow::Continue(())
         }))

@@ -164,6 +164,12 @@ impl Observer {
         self
     }
 
+    /// Disables every check.
+    pub(crate) fn without_monitors(mut self) -> Self {
+        self.monitors = self.monitors.watching_only(&[]);
+        self
+    }
+
     /// Enables the check of `never-wasted`, if the lock has an allowance.
     pub(crate) fn with_waste_allowance(mut self, allowance: Option<WasteAllowance>) -> Self {
         if let Some(allowance) = allowance {

@@ -29,6 +29,9 @@ pub enum Recording<'a> {
     Streamed(TraceListener<'a>),
     /// Like `Streamed`, but the run may omit the routine events that are not asked for.
     Thinned(Routine, TraceListener<'a>),
+    /// Like `Thinned`, for a run that is known to end within its limits and is repeated only for its
+    /// events. It may skip the monitors, and then has no verdicts.
+    Unchecked(Routine, TraceListener<'a>),
 }
 
 /// Receives the events of a run.
@@ -37,7 +40,10 @@ pub type TraceListener<'a> = &'a mut dyn FnMut(TraceEntry) -> ControlFlow<()>;
 impl Recording<'_> {
     /// Moves the trace of a finished run to the listener, if there is one.
     pub fn stream_trace_of(self, outcome: &mut RunOutcome) {
-        if let Self::Streamed(listener) | Self::Thinned(_, listener) = self {
+        if let Self::Streamed(listener)
+        | Self::Thinned(_, listener)
+        | Self::Unchecked(_, listener) = self
+        {
             let _complete = std::mem::take(&mut outcome.trace).into_iter().try_for_each(listener);
         }
     }
@@ -141,22 +147,27 @@ impl Simulator {
         record: Recording<'_>,
         rngs: DecisionSource,
     ) -> (RunOutcome, Schedule) {
+        let is_checked = !matches!(record, Recording::Unchecked(..));
         match record {
-            Recording::Nothing => ended(self.spawn(plan, seed, None, rngs)),
-            Recording::Everything => ended(self.spawn(plan, seed, Some(Trace::kept()), rngs)),
+            Recording::Nothing => ended(self.spawn(plan, seed, None, is_checked, rngs)),
+            Recording::Everything => {
+                ended(self.spawn(plan, seed, Some(Trace::kept()), is_checked, rngs))
+            }
             Recording::Streamed(listener) => {
                 self.execute(plan, seed, Recording::Thinned(Routine::All, listener), rngs)
             }
-            Recording::Thinned(routine, listener) => {
+            Recording::Thinned(routine, listener) | Recording::Unchecked(routine, listener) => {
                 let (trace, batches) = Trace::streamed(routine);
-                let run = self.spawn(plan, seed, Some(trace), rngs);
+                let run = self.spawn(plan, seed, Some(trace), is_checked, rngs);
                 // The loop owns the receiver, so the run notices when the loop ends.
                 for event in batches.into_iter().flatten() {
                     if listener(event).is_break() {
                         break;
                     }
                 }
-                ended(run)
+                let (mut outcome, schedule) = ended(run);
+                outcome.verdicts.retain(|_, _| is_checked);
+                (outcome, schedule)
             }
         }
     }
@@ -167,11 +178,13 @@ impl Simulator {
         plan: &Plan,
         seed: u64,
         trace: Option<Trace>,
+        is_checked: bool,
         rngs: DecisionSource,
     ) -> JoinHandle<(RunOutcome, Schedule)> {
         let (lock, plan) = (self.0.clone(), Arc::new(plan.clone()));
         let run = move |follower| {
             let world = World::new(&*lock, plan, seed, trace);
+            let world = if is_checked { world } else { world.unchecked() };
             match rngs {
                 DecisionSource::Drawn => world,
                 DecisionSource::Recorded => world.recording(),

@@ -172,6 +172,15 @@ impl World {
         }
     }
 
+    /// Drops the monitors. Memory is then measured at other events, and could show a peak that the
+    /// checked run passed unseen, so the limit gets room for one.
+    pub(crate) fn unchecked(mut self) -> Self {
+        self.observer = self.observer.without_monitors();
+        let max_memory = self.plan.max_memory.saturating_mul(2);
+        self.plan = Arc::new(Plan { max_memory, ..Plan::clone(&self.plan) });
+        self
+    }
+
     /// Records the run's random decisions.
     pub(crate) fn recording(self) -> Self {
         self.with_script(Schedule::default(), false)

@@ -4,6 +4,7 @@ use locklab_contract::time::Time;
 use locklab_scenarios::catalogue;
 use locklab_scenarios::recorded_run::{RecordedRun, RepeatableRun};
 use locklab_scenarios::registry::Registry;
+use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::story::{StoryDetail, tell};
 use locklab_sim::Recording;
 use locklab_sim::outcome::{TraceEntry, TraceEvent};
@@ -52,4 +53,16 @@ fn a_thinned_trace_lacks_only_the_routine_events_outside_its_periods() {
     assert!(thinned == wanted, "{} events instead of {}", thinned.len(), wanted.len());
     assert_eq!(omitted, sent_between.count() as u64);
     assert!(omitted > 0);
+}
+
+#[test]
+fn a_run_that_reached_its_memory_limit_is_repeated_up_to_the_same_event() {
+    let text = "name = 'growing'\nclients = 200\nheal_at = '1h'\nmax_memory = 4\n\
+                [workload]\nlocks = 100000";
+    let scenario = Scenario::from_toml("growing.toml", text).expect("it is valid");
+    let lock = Registry::builtin().build("ttl", &scenario).expect("it is built in");
+    let kept = lock.run(&scenario, 1, Recording::Everything);
+    assert!(kept.end < Time::ZERO + scenario.heal_at, "the run did not reach the limit");
+    let run = RepeatableRun::untraced(|record| lock.run(&scenario, 1, record));
+    assert!(heard(&run) == kept.trace);
 }
