@@ -3,7 +3,7 @@
 use super::answer::{Answer, failover_loss};
 use super::evidence::shortest_fault_ms;
 use super::lock_limits::{FaultOutcome, LockLimits, ModelCheck, Safety, TokenKind};
-use super::measure::{Scope, is_per_operation, lacks_default_lease, measure};
+use super::measure::{Depth, Scope, is_per_operation, lacks_default_lease, measure};
 use super::notes::{describe, notes, without_failover};
 use super::requirements::{Loss, Requirements, WorkloadKind};
 use crate::limits::measured;
@@ -65,13 +65,13 @@ impl Choice {
     /// Measures these locks, with each search on all `seeds`, and ranks them.
     pub fn of(needs: &Requirements, locks: &[&'static RegisteredLock], seeds: Range<u64>) -> Self {
         let needs = &with_implied_workload(needs, locks);
-        let measure = |lock| Ranked::of(lock, needs, seeds.clone(), false);
+        let measure = |lock| Ranked::of(lock, needs, seeds.clone(), Depth::Full);
         Self::among(needs, locks.par_iter().copied().enumerate().map(measure).collect())
     }
 
     /// Like [`of`](Self::of), with the same answer, but omits candidates that it does not depend on.
     ///
-    /// Pauses alone give the best rank that a lock can have. Its other faults are searched only if
+    /// A shallow search gives the best rank that a lock can have. It is searched further only while
     /// that rank would put it into the answer.
     pub fn in_short(
         needs: &Requirements,
@@ -79,18 +79,25 @@ impl Choice {
         seeds: Range<u64>,
     ) -> Self {
         let needs = &with_implied_workload(needs, locks);
-        let measure = |lock, only_pauses| Ranked::of(lock, needs, seeds.clone(), only_pauses);
+        let measure = |lock, depth| Ranked::of(lock, needs, seeds.clone(), depth);
+        // Fenced locks tolerate every pause, so pauses cannot rank them.
+        let may_fence = needs.correctness && (needs.checks_tokens || needs.same_database);
+        let first = if may_fence { Depth::Takeover } else { Depth::Pauses };
         let mut ranked: Vec<_> =
-            locks.par_iter().copied().enumerate().map(|lock| measure(lock, true)).collect();
+            locks.par_iter().copied().enumerate().map(|lock| measure(lock, first)).collect();
         loop {
             ranked.sort_by_key(|it| it.rank);
             let candidates = Vec::from_iter(ranked.iter().map(|it| it.candidate.clone()));
             let named = Answer::depends_on(needs, &candidates);
-            let open = ranked
-                .par_iter_mut()
-                .filter(|it| it.is_estimate && named.contains(&it.candidate.limits.lock.as_str()));
-            if open.map(|it| *it = measure((it.rank.2, it.entry), false)).count() == 0 {
-                ranked.retain(|it| !it.is_estimate);
+            let open = ranked.par_iter_mut().filter(|it| {
+                it.depth < Depth::Full && named.contains(&it.candidate.limits.lock.as_str())
+            });
+            let deepen = |it: &mut Ranked| {
+                let depth = if it.depth == Depth::Pauses { Depth::Takeover } else { Depth::Full };
+                *it = measure((it.rank.2, it.entry), depth);
+            };
+            if open.map(deepen).count() == 0 {
+                ranked.retain(|it| it.depth == Depth::Full);
                 return Self::among(needs, ranked);
             }
         }
@@ -139,8 +146,7 @@ struct Ranked {
     candidate: Candidate,
     /// The better lock sorts first. Equal ones keep the order of the list of locks.
     rank: (bool, Merits, usize),
-    /// True if only pauses were searched.
-    is_estimate: bool,
+    depth: Depth,
 }
 
 impl Ranked {
@@ -148,11 +154,11 @@ impl Ranked {
         (index, entry): (usize, &'static RegisteredLock),
         needs: &Requirements,
         seeds: Range<u64>,
-        is_estimate: bool,
+        depth: Depth,
     ) -> Self {
-        let candidate = Candidate::of(entry, needs, seeds, is_estimate);
+        let candidate = Candidate::of(entry, needs, seeds, depth);
         let rank = (!candidate.recommended, candidate.rank(entry, needs), index);
-        Self { entry, candidate, rank, is_estimate }
+        Self { entry, candidate, rank, depth }
     }
 }
 
@@ -161,7 +167,7 @@ impl Candidate {
         entry: &'static RegisteredLock,
         needs: &Requirements,
         seeds: Range<u64>,
-        only_pauses: bool,
+        depth: Depth,
     ) -> Self {
         let fencing = [
             (needs.checks_tokens, TokenKind::Token),
@@ -177,7 +183,7 @@ impl Candidate {
             replicas: needs.replicas,
             fencing: fencing.map(|(_, kind)| kind).collect(),
             loss: needs.survives.or(has_regions.then_some(Loss::Region)),
-            only_pauses,
+            depth,
             seeds,
         };
         let mut limits = measure(&entry.deployed(&deployment), &scope);

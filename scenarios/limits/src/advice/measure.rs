@@ -31,14 +31,24 @@ pub(super) struct Scope {
     pub(super) fencing: Vec<TokenKind>,
     /// A loss after which the wait is measured.
     pub(super) loss: Option<Loss>,
-    /// Whether to simulate only pauses and the takeover. Other faults then count as harmless.
-    pub(super) only_pauses: bool,
+    pub(super) depth: Depth,
     pub(super) seeds: Range<u64>,
+}
+
+/// How much is simulated. Whatever is left out gets the best possible result.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Depth {
+    /// Only pauses.
+    Pauses,
+    /// Also jobs without a fault, and the takeover.
+    Takeover,
+    /// Every fault.
+    Full,
 }
 
 impl Default for Scope {
     fn default() -> Self {
-        Self { replicas: None, fencing: Vec::new(), loss: None, only_pauses: false, seeds: 1..2 }
+        Self { replicas: None, fencing: Vec::new(), loss: None, depth: Depth::Full, seeds: 1..2 }
     }
 }
 
@@ -114,13 +124,18 @@ pub(super) fn search<T>(
 /// Returns the limits of the simulation alone.
 pub(super) fn simulate(entry: &RegisteredLock, scope: &Scope) -> LockLimits {
     use Question::*;
-    let mut rows =
-        vec![(NoFault, Goals::All), (HolderPauses, Goals::Safety), (HolderCrashes, Goals::Waits)];
-    if !scope.only_pauses {
+    let mut rows = vec![(HolderPauses, Goals::Safety)];
+    if scope.depth >= Depth::Takeover {
+        rows.extend([(NoFault, Goals::All), (HolderCrashes, Goals::Waits)]);
+    }
+    if scope.depth == Depth::Full {
         rows.extend([ServerRestarts, HolderPartitioned].map(|row| (row, Goals::Safety)));
     }
     let read = |found: Searched<'_>| {
         let mut limits = found.pause_limits();
+        if scope.depth == Depth::Pauses {
+            limits.takeover_ms = Some(0);
+        }
         if limits.fault_free == FaultOutcome::Safe {
             found.add_outcomes(scope, &mut limits);
         }
@@ -198,7 +213,7 @@ pub(super) struct Failover {
 
 impl Failover {
     pub(super) fn of(entry: &RegisteredLock, servers: usize, scope: &Scope) -> Self {
-        if scope.only_pauses {
+        if scope.depth < Depth::Full {
             return Self { outlives: None, ..Self::skipped(FaultOutcome::NotApplicable, scope) };
         }
         let runs_on = entry.description().runs_on;

@@ -1,7 +1,7 @@
 //! Reads a lock's limits from the results of its searches.
 
 use super::lock_limits::{Counterexample, FaultOutcome, LockLimits, ModelCheck, Safety, TokenKind};
-use super::measure::{Failover, ROLLOUT_EVERY, Scope, not_tested, search};
+use super::measure::{Depth, Failover, ROLLOUT_EVERY, Scope, not_tested, search};
 use super::requirements::Loss;
 use crate::deployment;
 use crate::wording::{duration, millis};
@@ -122,7 +122,7 @@ impl Searched<'_> {
 
     /// Returns the outcome of a rollout, if an orchestrator places the holder.
     fn rollout(&self, scope: &Scope) -> Option<FaultOutcome> {
-        (self.entry.description().has(ROLLOUT_EVERY) && !scope.only_pauses).then_some(())?;
+        (self.entry.description().has(ROLLOUT_EVERY) && scope.depth == Depth::Full).then_some(())?;
         let settings = self.entry.preset().map(|it| format!("{it},")).unwrap_or_default();
         let name = format!("{}:{settings}{ROLLOUT_EVERY}=20s", self.entry.description().name);
         let entry = program::locks().entry(&name).ok()?.deployed(self.entry.deployment());

@@ -4,7 +4,7 @@ use super::design;
 use super::evidence;
 use super::lease_row::{LeaseRow, LeaseTime};
 use super::lock_limits::{Counterexample, FaultOutcome, LockLimits, Safety};
-use super::measure::{Scope, simulate};
+use super::measure::{Depth, Scope, simulate};
 use crate::wording::{exact_duration, millis};
 use locklab_contract::text::parse_duration;
 use locklab_protocols::profiles::TIMEOUTS;
@@ -40,7 +40,8 @@ impl TradeOff {
         seeds: Range<u64>,
     ) -> Result<Self, String> {
         let lock = &lock.deployed(&lock.deployment().with_lease(lease));
-        let simulated = simulate(lock, &Scope { only_pauses: true, seeds, ..Scope::default() });
+        let simulated =
+            simulate(lock, &Scope { depth: Depth::Takeover, seeds, ..Scope::default() });
         if let (Safety::NotTested { reason }, None) = (&simulated.pause, simulated.takeover_ms) {
             return Err(reason.clone());
         }
