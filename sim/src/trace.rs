@@ -4,6 +4,7 @@
 //! receives events in batches on the calling thread, through a bounded channel, and each batch is
 //! dropped after use.
 
+mod line;
 mod routine;
 
 pub use routine::{LATE, Routine};
