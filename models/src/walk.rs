@@ -22,8 +22,9 @@ use locklab_contract::model::{Bounds, ModelConfig};
 use locklab_core::spec::{Verdict, ViolationCause};
 use mix::Mix;
 
-/// The number of walks after which interned components are discarded, to bound memory use.
-const FORGET_EVERY: u64 = 1 << 12;
+/// The number of steps after which interned components are discarded, to bound memory use. A step of
+/// `raft` adds about 2 KB of them.
+const FORGET_AFTER: u64 = 1 << 16;
 
 /// The limits of walks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -115,7 +116,7 @@ pub fn walk<P: Protocol>(
     left.missed.sort_unstable();
     // A reduction merges states, which costs time and saves a walk nothing.
     let fresh = || LockModel::reduced(configuration.clone(), Reductions::NONE);
-    let mut model = fresh();
+    let (mut model, mut forget_at) = (fresh(), FORGET_AFTER);
     while walked.walks < walks.max && go_on(&walked) {
         let (path, broken) = one(&model, walks, walked.walks);
         walked.walks += 1;
@@ -131,9 +132,9 @@ pub fn walk<P: Protocol>(
                 Some(WalkViolation { walk: walked.walks, guarantee, reason, cause, story });
             break;
         }
-        if walked.walks.is_multiple_of(FORGET_EVERY) || model.expander().is_nearly_full() {
+        if walked.moves >= forget_at || model.expander().is_nearly_full() {
             left.look(&model);
-            model = fresh();
+            (model, forget_at) = (fresh(), walked.moves + FORGET_AFTER);
         }
     }
     left.look(&model);
