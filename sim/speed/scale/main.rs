@@ -1,8 +1,8 @@
 //! The growth of the cost of a run with the size of the run.
 //!
 //! ```text
-//! cargo bench -p locklab-sim --bench scale
-//! cargo bench -p locklab-sim --bench scale -- --svg scale.svg
+//! cargo bench -p locklab-speed --bench scale
+//! cargo bench -p locklab-speed --bench scale -- --svg scale.svg
 //! ```
 //!
 //! A step should cost the same in a large run as in a small one, or nobody can simulate what is
