@@ -8,7 +8,8 @@
 //! Each case runs on a usual input, and on one that is ten times as large in one dimension. Inputs
 //! come from the seed, which is new each time unless it is given. `TEXT` selects the cases that
 //! contain it. `LOCKLAB` may hold the absolute path of another build to measure. The cases with real
-//! servers need Redis and `redis-py`, and one ratio needs `jq`. The exit code is 2 if a case could not be measured.
+//! servers need Redis and `redis-py`, and one ratio needs `jq`. The exit code is 2 if a case could
+//! not be measured.
 
 #[cfg(unix)]
 mod cases;

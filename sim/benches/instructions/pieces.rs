@@ -1,7 +1,7 @@
 //! The pieces of work whose instructions are counted.
 //!
 //! Each is done so many times and says how much of it was done. For the steps of a protocol that is
-//! a whole run, with everything that a step costs: its share of the queue, the network, the hash and
+//! whole runs, with everything that a step costs: its share of the queue, the network, the hash and
 //! the monitors. The smaller pieces are parts of that by themselves, so that it can be seen where
 //! something became dearer.
 
@@ -29,6 +29,7 @@ use locklab_sim::rng::SimRng;
 use locklab_sim::{Plan, Recording, run};
 use std::hash::Hash;
 use std::hint::black_box;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -75,6 +76,9 @@ pub(crate) const PIECES: [Piece; 12] = [
 
 const CLIENTS: usize = 5;
 
+/// The seeds of the runs. The price of a step differs between them, so it is their average.
+const SEEDS: RangeInclusive<u64> = 1..=8;
+
 /// The number of events that wait while others are put in and taken out.
 const WAITING: usize = 1_000;
 
@@ -87,12 +91,12 @@ fn plan(seconds: u64) -> Plan {
     }
 }
 
-/// The steps of a calm run.
+/// The steps of calm runs.
 fn steps(protocol: &impl Protocol, seconds: u64) -> u64 {
     steps_of(protocol, &plan(seconds))
 }
 
-/// The steps of a calm run with many clients and locks, so that what looks through all of them at
+/// The steps of calm runs with many clients and locks, so that what looks through all of them at
 /// every step is seen. What only grows to matter with ten thousand clients is not: that would take
 /// minutes under callgrind, and the benchmark `scale` measures it.
 fn steps_among_many(protocol: &impl Protocol, seconds: u64) -> u64 {
@@ -101,9 +105,9 @@ fn steps_among_many(protocol: &impl Protocol, seconds: u64) -> u64 {
 }
 
 fn steps_of(protocol: &impl Protocol, plan: &Plan) -> u64 {
-    let outcome = run(protocol, black_box(plan), 1, Recording::Nothing);
-    black_box(outcome.hash);
-    outcome.steps
+    SEEDS
+        .map(|seed| black_box(run(protocol, black_box(plan), seed, Recording::Nothing)).steps)
+        .sum()
 }
 
 /// The fates of messages between two nodes, on links without faults.

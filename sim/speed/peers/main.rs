@@ -1,7 +1,7 @@
 //! The simulator beside its peers, on the same work, in one process and in turns.
 //!
 //! ```text
-//! cargo bench -p locklab-sim --bench peers
+//! cargo bench -p locklab-speed --bench peers
 //! ```
 //!
 //! Five nodes send each other a heartbeat every 50 ms and answer each that they get, for 60
