@@ -26,7 +26,7 @@ pub(crate) const GROWTH: &[&str] = &[
     "run toml(seconds={100},faults=3) raft --seed SEED --trace r.jsonl",
     "run toml(seconds={30},faults=3) raft --seed SEED --everything",
     "run toml(clients={100},faults=3) ttl --seed SEED --html r.html",
-    "run toml(clients={50},faults=3) raft --seed SEED --html r.html",
+    "run toml(clients={100},faults=3) raft --seed SEED --html r.html",
     "run toml(clients=100,locks={100},faults=3) ttl --seed SEED --html r.html",
     "run toml(clients=100,locks={100},faults=3) raft --seed SEED --html r.html",
     "run toml(servers={5},seconds=120,faults=3) raft --seed SEED --html r.html",

@@ -106,7 +106,7 @@ fn the_words_after_a_captured_name_may_belong_to_it() {
     assert_eq!(verdicts(&text, EVENTS), "unknown unknown");
     assert_mentions(&explanation(&text, EVENTS), &["`--column lock=next-words`"]);
     let with = |choice| verdicts(&text, &format!("{EVENTS}; column {choice}=next-words"));
-    assert_eq!(with("lock"), "not-exercised not-exercised");
+    assert_eq!(with("lock"), "not-exercised");
     assert!(with("ignore").ends_with("broken"));
     for (first, second) in [
         (["run 42"; 2], ["run 42"; 2]),

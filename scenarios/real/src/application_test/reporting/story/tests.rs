@@ -336,7 +336,7 @@ fn a_stall_shows_the_request_that_ends_the_last_round_and_the_period_of_shared_w
         }
     };
     let phrases = [
-        "ZCARD timers => 0\n (^ the last request of this round)",
+        "ZCARD timers => 0 (not seen without faults)\n (^ the last request of this round)",
         "every 10 s without faults, a worker sends redis SET tick yes",
     ];
     expect(&story(program, "no work is finished"), &phrases, &[]);
