@@ -109,8 +109,8 @@ impl<'a> Input<'a> {
             Recording::Nothing,
         );
         let artifact =
-            Artifact::new(&entry, scenario, schedule, Guarantee::MutualExclusion, &outcome);
-        Ok(artifact.save(path, &entry)?)
+            Artifact::new(entry, scenario, schedule, Guarantee::MutualExclusion, &outcome);
+        Ok(artifact.save(path, entry)?)
     }
 
     /// Writes critical sections that follow one another. In the last ones, a second client overlaps.
