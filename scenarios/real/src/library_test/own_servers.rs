@@ -207,7 +207,8 @@ fn expiry(runner: &Runner<'_>) -> Result<Option<Ticks>, RealError> {
     let workload = vec![holder, Session::new(1, LEASE - BRIEF, 0)];
     let history = observe(runner, suite::case(profile, profile.lease, workload))?;
     let granted = history.and_then(|it| Some(it.in_ticks(it.records[1].granted()?)));
-    Ok(granted.filter(|at| (LEASE..2 * LEASE).contains(at)))
+    // Without a plausible time, the races still get a brief stall at the end of the lease.
+    Ok(Some(granted.filter(|at| (LEASE..2 * LEASE).contains(at)).unwrap_or(LEASE + APPLIED)))
 }
 
 /// A holder renews or releases at the last moment, and the servers cannot commit that until they
