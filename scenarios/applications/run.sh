@@ -10,7 +10,7 @@
 #   WORK      the directory for builds and reports (target/applications)
 #   FORMS     the values of FIXED to test ("0 1")
 #   RUNS      a limit on the runs of each test
-#   BARE      if set, the invariants and `progress` are removed. A miss is then no unexpected result.
+#   BARE      if set, the invariants and `progress` are removed. A miss is then no unexpected result, and warnings are listed.
 #   JOBS      the threads of each test. With 1, the runs to a finding do not depend on the machine's speed.
 #
 # It needs the servers of reports/scripts/install-servers.sh, curl, micromamba, Go, npm, a JDK, Maven, and the packages in apscheduler/requirements.txt.
@@ -107,6 +107,13 @@ runs = min((it["found_after_runs"] for it in test["findings"]), default=test["su
 print(runs, "|", round(sum(map(float, cpu.split()[-2:]))))' "$1"
 }
 
+# warnings REPORT: the names of its warnings, each after a comma.
+warnings() {
+    python3 -c '
+import json, sys
+print("".join(", " + it for it in json.load(open(sys.argv[1])).get("warning_names", [])))' "$1.json"
+}
+
 failed=0
 printf '| Application | Form | Result | Runs | CPU seconds |\n| --- | --- | --- | --: | --: |\n'
 for name in "${names[@]}"; do
@@ -123,7 +130,8 @@ for name in "${names[@]}"; do
             *) result=ERROR ;;
         esac
         [[ $result == ERROR ]] && columns='- | -' || columns=$(figures "$report")
-        echo "| $name | $([[ $form == 0 ]] && echo buggy || echo fixed) | $result | $columns |"
+        [[ -z ${BARE:-} || $result == ERROR ]] && warned= || warned=$(warnings "$report")
+        echo "| $name | $([[ $form == 0 ]] && echo buggy || echo fixed) | $result$warned | $columns |"
         [[ $result == found || $result == passed || $form-${BARE:+bare} == 0-bare ]] || { failed=3 && echo "see $report.txt" >&2; }
     done
 done

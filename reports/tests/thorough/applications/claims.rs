@@ -108,6 +108,28 @@ fn an_abandoned_job_is_a_warning_unless_delivery_is_at_least_once() {
 }
 
 #[test]
+fn a_repeated_call_is_a_warning_unless_it_has_an_idempotency_key() {
+    let project = |header: &str| {
+        let request = format!(r"POST /charge?order=%s HTTP/1.0\r\n{header}\r\n");
+        let charge =
+            format!("{{ printf '{request}' $order >&6; read -r <&6; }} 6<> /dev/tcp/payments/80");
+        workers(
+            "",
+            &format!(
+                "while nap 5; do r INCR order; order=${{reply#:}}; until {charge}; do nap 1; done; done"
+            ),
+        )
+    };
+    if is_installed("redis") {
+        let test = "test shop --jobs 1 --faults reset --runs 16";
+        project("").expect(test, 0, &["work is done twice", "[a-write-is-repeated-post-charge]"]);
+        let careful = project(r"Idempotency-Key: k\r\n");
+        let text = careful.output(&mut careful.command(test), 0, &[]);
+        assert!(!text.contains("a-write-is-repeated"), "{text}");
+    }
+}
+
+#[test]
 fn at_least_once_delivery_excuses_only_the_duplicate_of_a_crashed_worker() {
     let declared = ("\n", "delivery = 'at-least-once'\n");
     Project::new(&[CHARGED_ONCE]).test(

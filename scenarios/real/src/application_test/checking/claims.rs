@@ -28,6 +28,8 @@ pub(crate) fn applies(application: &Application, norm: &Norm, kind: Kind) -> boo
         && match kind {
             Kind::Orphan => application.file.delivery == Some(Delivery::AtLeastOnce),
             Kind::Stall => application.file.progress.is_none(),
+            // An invariant says which repetitions matter.
+            Kind::Repetition => application.file.invariants.is_empty(),
             _ => true,
         }
 }
@@ -87,6 +89,17 @@ pub(crate) fn describe(
         Kind::Stall => format!(
             "`{subject}` has not succeeded for any worker for {since}, although it recurs without faults"
         ),
+        Kind::Repetition => {
+            let effect = match evidence.is_some_and(|it| it.request.is_cumulative) {
+                true => "work is done twice",
+                false => "an update may be lost",
+            };
+            let first = if other == worker { "it".to_owned() } else { worker.clone() };
+            format!(
+                "{effect}: {other} sends `{subject}` with the value `{object}`, as {first} has done \
+                 before, although that value is new each time without faults"
+            )
+        }
     };
     mask_report(&text).into_owned()
 }

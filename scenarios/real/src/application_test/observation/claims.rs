@@ -9,12 +9,14 @@ mod routines;
 mod sessions;
 #[cfg(test)]
 mod tests;
+mod writes;
 
 pub(crate) use sessions::signs as session_signs;
 
 use super::focus::Focus;
 use super::operation::Operation;
 use super::vocabulary::Vocabulary;
+use crate::virtual_time::wire::frame::Effect;
 use crate::virtual_time::wire::request::KeyUse;
 use locklab_contract::time::Time;
 use std::collections::BTreeSet;
@@ -35,6 +37,8 @@ pub(crate) enum Kind {
     Silence,
     /// No worker does some work that recurs without faults.
     Stall,
+    /// A write has a value that an earlier one had, although each has a new one without faults.
+    Repetition,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -47,7 +51,7 @@ pub(crate) struct Sign {
     /// The positions of the operation that has made the claim, and of the one that shows the sign.
     pub(crate) claim: Option<usize>,
     pub(crate) evidence: Option<usize>,
-    /// The key or the job that it concerns.
+    /// The key, the job or the value that it concerns.
     pub(crate) object: String,
     pub(crate) strength: Strength,
 }
@@ -89,6 +93,8 @@ pub(crate) struct Scene<'a> {
     /// When the faults had ended.
     pub(crate) healed: Time,
     pub(crate) now: Time,
+    /// Whether the user expects the job of a crashed worker to be done again.
+    pub(crate) is_at_least_once: bool,
 }
 
 /// How an application uses its claims without faults.
@@ -100,6 +106,7 @@ pub(crate) struct Norm {
     keys: keys::Keys,
     queues: jobs::Queues,
     routines: routines::Routines,
+    writes: writes::Writes,
 }
 
 impl Exit {
@@ -150,6 +157,12 @@ fn is_same_process(a: &Operation, b: &Operation) -> bool {
     (a.route.worker, a.starts) == (b.route.worker, b.starts)
 }
 
+fn is_committed(operations: &[Operation], position: usize) -> bool {
+    let own = &operations[position];
+    let mut rest = operations[position..].iter().filter(|it| it.route == own.route);
+    rest.find(|it| !it.is_uncommitted).is_some_and(|it| it.effect == Effect::Change)
+}
+
 impl Norm {
     /// Learns from a run without faults that ends at `end`. `roles` has the command of each worker.
     pub(crate) fn learn(
@@ -166,6 +179,7 @@ impl Norm {
             keys: keys::Keys::learn(operations),
             queues: jobs::Queues::learn(operations, vocabulary),
             routines: routines::Routines::default(),
+            writes: writes::Writes::learn(operations, vocabulary),
         };
         Self { routines: routines::Routines::learn(operations, end, roles, &norm), ..norm }
     }
@@ -175,6 +189,7 @@ impl Norm {
         all.extend(self.keys.signs(scene));
         all.extend(self.queues.signs(scene, &self.vocabulary));
         all.extend(self.routines.signs(scene, self));
+        all.extend(self.writes.signs(scene, &self.vocabulary));
         all
     }
 
@@ -186,6 +201,7 @@ impl Norm {
             Kind::Redelivery | Kind::Orphan => self.queues.names().collect(),
             Kind::Silence => self.routines.polls().collect(),
             Kind::Stall => self.routines.work().collect(),
+            Kind::Repetition => self.writes.names().collect(),
         }
     }
 }

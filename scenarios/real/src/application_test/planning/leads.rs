@@ -36,7 +36,7 @@ pub(crate) fn pursue(
             let cases = faults.map(|it| run.case.with_faults(it));
             return Vec::from_iter(cases.filter(|it| is_allowed(application, it)));
         }
-        Kind::Leak | Kind::Orphan | Kind::Stall => Vec::new(),
+        Kind::Leak | Kind::Orphan | Kind::Stall | Kind::Repetition => Vec::new(),
     };
     faults.retain(|it| precedes_checks(&run.history, it.start()));
     let aims_from = Some(run.case.faults.len());

@@ -155,6 +155,10 @@ impl ApplicationScenario {
         let mut faults =
             (1..).zip(tables(&mut top, "fault")?).map(read).collect::<Result<Vec<_>, _>>()?;
         faults.sort_by_key(|it| it.sent_ns);
+        if top.contains_key("checks_claims") {
+            let message = "unknown field `checks_claims`; a scenario always checks the claims";
+            return Err(CaseFileError::Field { message: message.to_owned() });
+        }
         for (key, value) in top {
             match (
                 case.get_mut(&format!("{key}_ms")),

@@ -131,6 +131,10 @@ impl<'a> Leads<'a> {
                 ". If no job may be lost, set `delivery = \"at-least-once\"` in app.toml",
             ),
             Kind::Silence | Kind::Stall => warning("a-worker-stops-a-step", ""),
+            Kind::Repetition => warning(
+                "a-write-is-repeated",
+                ". If that must not happen, add an `[[invariant]]` to app.toml",
+            ),
         };
         let (name, known) = (warning.name.clone(), tally.report.warnings.0.len());
         tally.warn(warning);

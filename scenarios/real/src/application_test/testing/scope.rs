@@ -23,10 +23,11 @@ pub(super) fn claims(application: &Application, survey: &Survey) -> String {
             .extend((all.len() > MAX_NAMES).then(|| format!("and {} more", all.len() - MAX_NAMES)));
         (!all.is_empty()).then(|| format!("{noun} {}", names.join(", ")))
     };
-    let groups: [(_, &[_]); 3] = [
+    let groups: [(_, &[_]); 4] = [
         ("the locks", &[Kind::Intrusion, Kind::TwoHolders]),
         ("the jobs from", &[Kind::Redelivery]),
         ("the recurring steps", &[Kind::Stall, Kind::Silence]),
+        ("the values of", &[Kind::Repetition]),
     ];
     match Vec::from_iter(groups.into_iter().filter_map(list)).join("; ") {
         lists if lists.is_empty() => "No lock or job was recognised in the traffic.".to_owned(),

@@ -55,6 +55,8 @@ pub(crate) enum Call {
         method: String,
         target: String,
         body: String,
+        /// Whether it has a header by which its server can recognise a repetition.
+        has_idempotency_key: bool,
     },
     Command(Command),
     /// The printable parts of bytes that cannot be decoded.

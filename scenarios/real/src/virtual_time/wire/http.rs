@@ -109,7 +109,7 @@ impl Session {
             start.split(' ').filter(|it| !it.starts_with("HTTP/1.")).map(str::to_owned).collect();
         let has_body =
             |status: &String| !status.starts_with('1') && !["204", "304"].contains(&&**status);
-        let (mut side, mut operation) = (Side::default(), None);
+        let (mut side, mut operation, mut has_idempotency_key) = (Side::default(), None, false);
         if sender == Sender::Server {
             side.expected = Expected::Anything;
         }
@@ -128,7 +128,7 @@ impl Session {
                         operation = value.rsplit('.').next().map(str::to_owned);
                     }
                 }
-                _ => {}
+                (name, _) => has_idempotency_key |= name.ends_with("idempotency-key"),
             }
         }
         if sender == Sender::Client {
@@ -142,7 +142,7 @@ impl Session {
                 let (method, target) = (operation.unwrap_or(method.clone()), target.clone());
                 Some(Frame::Request {
                     channel: 0,
-                    call: Call::Http { method, target, body: String::new() },
+                    call: Call::Http { method, target, body: String::new(), has_idempotency_key },
                 })
             }
             (Sender::Server, [code, ..]) => match code.parse::<u16>().unwrap_or_default() {

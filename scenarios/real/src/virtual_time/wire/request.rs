@@ -111,7 +111,10 @@ impl Request {
                 Self { statements, ..request }
             }
             Call::Redis(words, script) => redis::request(&words, script.as_deref(), now),
-            Call::Http { method, target, body } => fields::http(&method, &target, &body, now),
+            Call::Http { method, target, body, has_idempotency_key } => Self {
+                is_cumulative: method == "POST" && !has_idempotency_key,
+                ..fields::http(&method, &target, &body, now)
+            },
             Call::Command(command) => fields::command(command, now),
             Call::Opaque(values) => Self { values, ..Self::new(UNDECODED, Effect::Change) },
         };

@@ -3,7 +3,7 @@
 //! The run without faults shows what a job is: a field of a reply that differs each time, and that its
 //! worker sends back later. The last request that names a job is its acknowledgement.
 
-use super::{Kind, Scene, Sign, Strength, is_same_process};
+use super::{Kind, Scene, Sign, Strength, is_committed, is_same_process};
 use crate::application_test::observation::{Effect, Operation, Party, Step, Vocabulary};
 use crate::secrets::mask_report;
 use crate::virtual_time::wire::brief;
@@ -56,12 +56,6 @@ fn deliveries(operations: &[Operation], vocabulary: &Vocabulary) -> BTreeMap<Ste
         }
     }
     all
-}
-
-fn is_committed(operations: &[Operation], position: usize) -> bool {
-    let own = &operations[position];
-    let mut rest = operations[position..].iter().filter(|it| it.route == own.route);
-    rest.find(|it| !it.is_uncommitted).is_some_and(|it| it.effect == Effect::Change)
 }
 
 /// The values of a field in some replies, each with the position of its operation.

@@ -129,6 +129,9 @@ impl<'a> Runs<'a> {
             Kind::Orphan => [format!("`{object}` is delivered, and never finished"), String::new()],
             Kind::Silence => ["this worker never sends it again".to_owned(), String::new()],
             Kind::Stall => ["the last success of this step".to_owned(), String::new()],
+            Kind::Repetition => {
+                [format!("`{object}` is written"), format!("`{object}` is written again")]
+            }
         };
         let position = |index: Option<usize>| {
             let own = &operations[index?];

@@ -3,6 +3,7 @@
 use super::Driver;
 use crate::application_test::checking::claims::{CHECKS, applies, describe, is_violation, kind_of};
 use crate::application_test::checking::outcome::Verdict;
+use crate::application_test::description::config::Delivery;
 use crate::application_test::observation::Party;
 use crate::application_test::observation::claims::{Health, Kind, Scene, Sign, Strength};
 use crate::application_test::running::Fault;
@@ -35,8 +36,9 @@ impl Driver<'_> {
             }
         });
         let (operations, healed) = (self.history.operations(), self.history.healed);
-        let mut signs =
-            norm.signs(&Scene { operations, workers: workers.collect(), healed, now: self.now() });
+        let is_at_least_once = self.application.file.delivery == Some(Delivery::AtLeastOnce);
+        let (workers, now) = (workers.collect(), self.now());
+        let mut signs = norm.signs(&Scene { operations, workers, healed, now, is_at_least_once });
         // The work may depend on a worker that its supervisor is not meant to restart.
         let is_lost = |index: usize| {
             self.has_ended(index)
@@ -47,6 +49,7 @@ impl Driver<'_> {
         signs.retain(|it| match it.kind {
             Kind::Stall => is_staffed && checks_work,
             Kind::Orphan => is_staffed,
+            Kind::Repetition => applies(self.application, norm, it.kind),
             _ => true,
         });
         signs

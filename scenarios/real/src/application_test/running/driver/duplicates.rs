@@ -53,7 +53,7 @@ impl Driver<'_> {
     /// The operation that an endpoint has logged, unless it precedes the run.
     fn sender(&self, endpoint: &str, logged: &Logged) -> Option<&Operation> {
         let Logged { method, path, body, later_twins, .. } = logged.clone();
-        let call = Call::Http { method, target: path, body };
+        let call = Call::Http { method, target: path, body, has_idempotency_key: false };
         let wanted = Request::of(call, Duration::ZERO, &mut Prepared::default());
         let slot = self.application.server_named(endpoint)?;
         let mut twins = self.history.operations().iter().rev().filter(|it| {

@@ -41,7 +41,7 @@ pub(super) fn http(method: &str, target: &str, body: &str, now: Duration) -> Req
     let (verb, resources) = (method.to_owned(), vec![path.to_owned()]);
     let request =
         command(Command { verb, effect, resources, fields, lease: None, is_claim: false }, now);
-    Request { is_cumulative: method == "POST", empty_reply: EmptyReply::Unchanged, ..request }
+    Request { empty_reply: EmptyReply::Unchanged, ..request }
 }
 
 fn flatten(name: &str, json: &Value, fields: &mut Vec<(String, String)>) {

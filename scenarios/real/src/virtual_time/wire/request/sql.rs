@@ -207,7 +207,7 @@ fn statement(terms: &[Term], now: Duration) -> Request {
         && (has(&[K::RETURNING]) || !request.leases.is_empty())
         && request.effect == Effect::Change;
     request.is_claim |= locks_rows || takes || has(&[K::NOTHING, K::IGNORE, K::SKIP]);
-    request.is_cumulative = *first == K::INSERT;
+    request.is_cumulative = *first == K::INSERT || *first == K::WITH && has(&[K::INSERT]);
     // Pools check a connection with a constant, such as `SELECT 1`.
     if *first == K::SELECT
         && request.accesses.is_empty()
