@@ -55,7 +55,7 @@ pub struct EventPattern {
 /// An event, with the fields that its message gives.
 pub(crate) struct Found<'a> {
     pub(crate) meaning: Meaning,
-    /// [`Field::Ignore`] has the words after a name that ends the pattern.
+    /// [`Field::Ignore`] has the words after the pattern, if they could belong to the name of the lock.
     pub(crate) fields: Vec<(Field, &'a str)>,
     /// The index of the user's pattern that matched.
     pub(crate) pattern: Option<usize>,
@@ -152,6 +152,13 @@ fn continuation(text: &str) -> &str {
     text[..length].trim_end()
 }
 
+/// Returns the word or the quotation at the start of a text, which could be the name of a lock.
+fn next_name(text: &str) -> &str {
+    let text = text.trim_start_matches([':', ' ']);
+    let text = ["for ", "of ", "on "].iter().find_map(|it| text.strip_prefix(it)).unwrap_or(text);
+    text[..word_length(text)].trim_matches([':', ',', ';', '.', '"', '\''])
+}
+
 impl EventPattern {
     /// Returns true if its text is the same in every encoding that extends ASCII.
     pub fn is_ascii(&self) -> bool {
@@ -194,6 +201,9 @@ impl EventPattern {
                 let is_open = word.ends_with(is_word);
                 fields.push((Field::Ignore, if is_open { continuation(&text[at..]) } else { "" }));
             }
+        }
+        if self.rest.iter().all(|it| it.0 != Field::Lock) {
+            fields.push((Field::Ignore, next_name(&text[at..])));
         }
         Some(fields)
     }

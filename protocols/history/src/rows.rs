@@ -25,7 +25,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use unread::Candidate;
 
-/// The field with the words that follow the name of a lock in a message.
+/// The field with the words of a message that follow a pattern.
 const REST: &str = "next-words";
 
 /// Collects rows into a history.
@@ -239,7 +239,10 @@ impl Rows {
                 None => label(name, cell),
             }
         }
-        if let Some((_, words)) = row.from_message.iter().find(|it| it.0 == Field::Ignore) {
+        let in_message = |field| row.from_message.iter().find(|it| it.0 == field);
+        if let Some((_, words)) = in_message(Field::Ignore)
+            && (!has_lock || in_message(Field::Lock).is_some())
+        {
             // A release without the words of its grant shows that they are no part of the name.
             let words = if words.is_empty() { "-" } else { words };
             labels.extend(reading.labels.label(REST, words, false, choices));

@@ -66,7 +66,10 @@ impl Rows {
         if let Some(&(meaning, pattern)) = self.actions.get(text) {
             return Some(Found { pattern, ..Found::word(meaning) });
         }
-        let found = in_action(text, &reading.options.events)?;
+        let mut found = in_action(text, &reading.options.events)?;
+        if found.fields == [(Field::Ignore, "")] {
+            found.fields.clear();
+        }
         if found.fields.is_empty() && found.library.is_none() && self.actions.len() < REMEMBERED {
             self.actions.insert(text.to_owned(), (found.meaning, found.pattern));
         }

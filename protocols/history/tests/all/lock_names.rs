@@ -118,6 +118,18 @@ fn the_words_after_a_captured_name_may_belong_to_it() {
 }
 
 #[test]
+fn the_word_after_a_pattern_without_a_name_may_be_the_name() {
+    let options = EVENTS.replace(" {lock}", "");
+    for [first, second] in [["north", "south"], ["for 'run 1'", "for 'run 2'"]] {
+        let text = overlap([first; 2], [second; 2]);
+        assert_eq!(verdicts(&text, &options), "unknown unknown");
+        assert_mentions(&explanation(&text, &options), &["`--column lock=next-words`"]);
+        assert!(verdicts(&overlap([first; 2], [first; 2]), &options).ends_with("broken"));
+    }
+    assert!(verdicts(&overlap(["quickly", ""], ["slowly", ""]), &options).ends_with("broken"));
+}
+
+#[test]
 fn a_name_may_contain_the_sign_that_ends_it() {
     let options = "event acquired=Acquired lock {lock}; event released=Released lock {lock}:";
     let hold = ["billing:invoices", "billing:invoices: done"];
