@@ -146,14 +146,19 @@ pub(crate) fn exceptions() -> Vec<(String, &'static str)> {
 ///
 /// As [`all`].
 pub fn find(name: &str) -> Result<Scenario, UsageError> {
+    get(name).ok_or_else(|| match contains(name) {
+        true => format!("`{name}` needs the feature `builtin-locks`").into(),
+        false => unknown("scenario", name, names()).into(),
+    })
+}
+
+/// As [`find`], for a caller that needs no suggestion.
+pub fn get(name: &str) -> Option<Scenario> {
     if !contains(name) {
-        return cluster::find_variant(name)
-            .or_else(|| orders::find(name))
-            .ok_or_else(|| unknown("scenario", name, names()).into());
+        return cluster::find_variant(name).or_else(|| orders::find(name));
     }
-    let found = parse(&|other| other == current_name(name)).pop();
-    let found = found.ok_or_else(|| format!("`{name}` needs the feature `builtin-locks`"))?;
-    Ok(Scenario { name: name.to_owned(), ..found })
+    let found = parse(&|other| other == current_name(name)).pop()?;
+    Some(Scenario { name: name.to_owned(), ..found })
 }
 
 /// Returns true if this is the name or an alias of a built-in scenario.

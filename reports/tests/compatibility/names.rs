@@ -80,6 +80,6 @@ fn adapters_servers_and_their_scenarios_exist() {
     let servers = repeated("--server", &listed("servers"));
     locklab(".", &format!("adapter requirements --manager apt {adapters} {servers}")).succeeded();
     for name in words(&listed("real_scenarios")) {
-        assert!(locklab_real::scenario(name).is_ok(), "{name}");
+        assert!(locklab_real::scenario(name).is_some(), "{name}");
     }
 }

@@ -3,10 +3,8 @@
 use super::recipe::Recipe;
 use super::{ConfigError, server_version};
 use locklab_adapters::SCENARIOS;
-use locklab_contract::text::UsageError;
 use locklab_scenarios::scenario::{KnownLocks, Scenario};
 use locklab_servers::RECIPES;
-use locklab_sim::names::unknown;
 use std::path::Path;
 
 /// The text of a recipe that comes with Locklab.
@@ -55,21 +53,17 @@ pub fn recipe(name: &str) -> Result<Recipe, ConfigError> {
 
 /// The scenarios that only real servers know: connections that break, operators, leaders that are gone.
 pub fn scenarios() -> Vec<Scenario> {
-    let read = |(name, text): &(&str, &str)| {
-        let read = Scenario::from_toml_for(name, text, &KnownLocks::builtin());
-        read.expect("what comes with the program is tested")
-    };
-    SCENARIOS.iter().map(read).collect()
+    SCENARIOS.iter().map(read_scenario).collect()
 }
 
 /// The scenario of this name, if it is one of these.
-///
-/// # Errors
-///
-/// If there is none.
-pub fn scenario(name: &str) -> Result<Scenario, UsageError> {
-    let found = scenarios().into_iter().find(|scenario| scenario.name == name);
-    found.ok_or_else(|| unknown("scenario", name, SCENARIOS.iter().map(|(name, _)| *name)).into())
+pub fn scenario(name: &str) -> Option<Scenario> {
+    SCENARIOS.iter().find(|it| it.0 == name).map(read_scenario)
+}
+
+fn read_scenario((name, text): &(&str, &str)) -> Scenario {
+    let read = Scenario::from_toml_for(name, text, &KnownLocks::builtin());
+    read.expect("what comes with the program is tested")
 }
 
 #[cfg(test)]

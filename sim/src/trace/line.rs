@@ -27,8 +27,9 @@ impl TraceEntry {
     ///
     /// Fails if the writer fails.
     pub fn write_line(&self, to: &mut dyn Write) -> io::Result<()> {
-        serde_json::to_writer(&mut *to, &TraceLine::from(self))?;
-        to.write_all(b"\n")
+        let mut line = serde_json::to_vec(&TraceLine::from(self))?;
+        line.push(b'\n');
+        to.write_all(&line)
     }
 }
 

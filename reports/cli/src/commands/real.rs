@@ -221,8 +221,8 @@ impl Real {
 
     fn scenario(&self, name: &str) -> Result<Scenario, CliError> {
         match host::scenario(name) {
-            Ok(found) => Ok(found),
-            Err(_) => named::scenario_for_real_locks(name, &mut ReplayCommands::default()),
+            Some(found) => Ok(found),
+            None => named::scenario_for_real_locks(name, &mut ReplayCommands::default()),
         }
     }
 
@@ -230,8 +230,8 @@ impl Real {
     /// other is an error in a file's `[lock]` table, and gets a warning elsewhere.
     fn asked_for(name: &str) -> Result<Scenario, CliError> {
         let mut calls = ReplayCommands::default();
-        let scenario =
-            host::scenario(name).or_else(|_| named::scenario_for_real_locks(name, &mut calls))?;
+        let scenario = host::scenario(name)
+            .map_or_else(|| named::scenario_for_real_locks(name, &mut calls), Ok)?;
         if scenario.workload.reads > 0 {
             return Err(CliError::Asked(format!(
                 "scenario `{}` has readers, but `real` takes only exclusive locks\nhelp: `{} test` \

@@ -315,7 +315,7 @@ pub(crate) fn find_scenario(
     registry: &Registry,
     calls: &mut ReplayCommands,
 ) -> Result<Scenario, CliError> {
-    if let Ok(found) = catalogue::find(name) {
+    if let Some(found) = catalogue::get(name) {
         return budgeted(guests::admit(found, registry), registry);
     }
     if let Some(found) = locklab_comparison::fixed::find(name, None) {

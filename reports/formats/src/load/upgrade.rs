@@ -35,7 +35,7 @@ pub fn adopt_hash(baseline: &mut LoadReport, scenario: &Scenario) -> Option<Stri
         return None;
     }
     let toggled = Scenario { group_commit: !scenario.group_commit, ..scenario.clone() };
-    let is_built_in = catalogue::find(name).is_ok_and(|built_in| built_in == *scenario);
+    let is_built_in = catalogue::get(name).is_some_and(|built_in| built_in == *scenario);
     let is_reworded = is_built_in && baseline.version == "0.1.0";
     (is_reworded && baseline.hash != unversioned_hash(&toggled)).then(|| {
         baseline.hash = current;

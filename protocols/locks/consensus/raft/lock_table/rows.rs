@@ -1,6 +1,6 @@
 //! The lock table as a list of rows, so that a snapshot can be sent in parts.
 
-use super::{Hold, LeaseCheckpoint, Lock, LockTable, Session, SessionId};
+use super::{Hold, LeaseCheckpoint, Lock, LockTable, SessionId, SharedSession};
 use locklab_contract::id::{LockId, Token};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -9,7 +9,7 @@ use std::time::Duration;
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum LockRow {
     /// A session.
-    Session(SessionId, Session),
+    Session(SessionId, SharedSession),
     /// A lock.
     Lock(LockId, Lock),
     /// The hold of a session in read mode.
@@ -80,7 +80,7 @@ mod tests {
         let mut table = LockTable::default();
         assert!(table.is_empty());
         for number in 1..=3 {
-            let session = Session::of(Owner::first(ClientId(number)));
+            let session = SharedSession::of(Owner::first(ClientId(number)));
             table.sessions.insert(SessionId(u64::from(number)), session);
         }
         for number in 1..=4 {

@@ -5,6 +5,9 @@ use locklab_contract::contract::LockSet;
 use locklab_contract::id::{LockId, Owner};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
 
 /// A session of a client.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -24,19 +27,47 @@ pub struct Session {
     pub holds: BTreeSet<LockId>,
 }
 
-impl Session {
+/// A session that a table shares with its snapshots until it changes, because an entry changes few
+/// of them.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct SharedSession(Arc<Session>);
+
+impl Deref for SharedSession {
+    type Target = Session;
+
+    fn deref(&self) -> &Session {
+        &self.0
+    }
+}
+
+impl DerefMut for SharedSession {
+    fn deref_mut(&mut self) -> &mut Session {
+        Arc::make_mut(&mut self.0)
+    }
+}
+
+impl fmt::Debug for SharedSession {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(formatter)
+    }
+}
+
+impl SharedSession {
     /// Returns a new session.
     pub(super) fn of(owner: Owner) -> Self {
-        Self {
+        Self(Arc::new(Session {
             owner,
             version: 0,
             answers: BTreeMap::new(),
             answered_below: Sequence::default(),
             waits: BTreeMap::new(),
             holds: BTreeSet::new(),
-        }
+        }))
     }
+}
 
+impl Session {
     /// Forgets the answers that the client has received. Returns true if it may still ask for
     /// `sequence`.
     pub(super) fn forget_below(&mut self, answered: Sequence, sequence: Sequence) -> bool {

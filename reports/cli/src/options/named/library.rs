@@ -90,7 +90,7 @@ pub(crate) fn save_artifact(
 /// A scenario that is shipped for libraries, such as `connection-reset`.
 #[cfg(unix)]
 pub(super) fn scenario(name: &str) -> Option<Scenario> {
-    locklab_real::scenario(name).ok()
+    locklab_real::scenario(name)
 }
 
 /// The scenario of a file with `[[session]]`; `None` for any other path.
