@@ -64,7 +64,7 @@ pub(super) fn cases(
         workloads.extend(durability(profile));
         match churn(runner)? {
             Some(churn) => {
-                report.declares.push("tested through compaction".to_owned());
+                report.declares.push("servers that compact their files".to_owned());
                 workloads.extend(compaction(profile, churn));
             }
             None => report.warnings.0.push(Warning::new(

@@ -103,7 +103,7 @@ pub(crate) fn diagnose(
     let can_warn =
         [Kind::TwoHolders, Kind::Repetition].iter().any(|it| !survey.norm.subjects(*it).is_empty());
     if history.verdicts.is_empty() && survey.history.verdicts.is_empty() && !can_warn {
-        let why = "it has nothing to check, and its traffic shows no lock, job or write to follow; add an `[[invariant]]` with a `name` and a `command`";
+        let why = "it has nothing to check, and its traffic shows no lock, job or write to follow; give the workers more jobs, or add an `[[invariant]]` with a `name` and a `command`";
         return Err(failure("test the application", why.to_owned()));
     }
     for name in application.file.invariants.iter().map(|it| &it.name) {
