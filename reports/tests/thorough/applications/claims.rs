@@ -54,6 +54,25 @@ fn a_lock_that_another_worker_releases_is_a_finding_without_any_invariant() {
 }
 
 #[test]
+fn a_renewal_of_the_lock_of_another_worker_does_not_hide_its_release() {
+    // Each worker gets one of two locks. It never checks them, and deletes both when it stops.
+    let script = "trap 'connect; r DEL a b; exit' TERM; declare -A held
+        [[ $HOSTNAME = *1 ]] && keys='a b' || keys='b a'
+        while true; do for key in $keys; do
+            if [ ${held[$key]} ]; then r EXPIRE $key 8; else r SET $key 1 NX EX 8; fi
+            [ $reply != +OK ] || held[$key]=1; nap 2
+        done; done";
+    if is_installed("redis") {
+        let findings = ["Found 2 bugs", "renews the lock", "releases the lock"];
+        workers("", script).expect(
+            "test shop --jobs 1 --faults pause,stop --runs 40",
+            1,
+            &findings,
+        );
+    }
+}
+
+#[test]
 fn a_sign_leads_to_the_race_that_violates_an_invariant() {
     let script = "trap stop=1 TERM; rest() { nap 3; [ -z $stop ] || { r DEL leader; exit; }; }
         until r SET leader $HOSTNAME NX EX 20; [ $reply = +OK ]; do rest; done

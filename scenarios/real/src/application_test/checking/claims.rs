@@ -64,7 +64,7 @@ pub(crate) fn describe(
              another session"
         ),
         Kind::Intrusion => {
-            let verb = match sign.key_use(operations) {
+            let verb = match sign.key_use {
                 Some(KeyUse::Release) => "releases",
                 Some(KeyUse::Renew) => "renews",
                 _ => "overwrites",

@@ -54,7 +54,12 @@ pub(crate) struct Sign {
     /// The key, the job or the value that it concerns.
     pub(crate) object: String,
     pub(crate) strength: Strength,
+    /// What an intruder has done to the key. A release and a renewal are different bugs.
+    pub(crate) key_use: Option<KeyUse>,
 }
+
+/// What all signs of one bug have in common, whichever claims they concern.
+pub(crate) type Symptom = (Kind, Option<KeyUse>);
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Strength {
@@ -126,8 +131,8 @@ impl Sign {
     }
 
     fn of(kind: Kind, worker: usize) -> Self {
-        let (subject, object, claim, evidence) = Default::default();
-        Self { kind, subject, worker, claim, evidence, object, strength: Strength::Doubt }
+        let (subject, object, claim, evidence, key_use) = Default::default();
+        Self { kind, subject, worker, claim, evidence, object, strength: Strength::Doubt, key_use }
     }
 
     /// Whether it says that something has not happened yet, so that a longer run may end it.
@@ -135,9 +140,8 @@ impl Sign {
         matches!(self.kind, Kind::Orphan | Kind::Silence | Kind::Stall)
     }
 
-    /// What the intruder has done to the key.
-    pub(crate) fn key_use(&self, operations: &[Operation]) -> Option<KeyUse> {
-        operations[self.evidence?].request.key_use()
+    pub(crate) fn symptom(&self) -> Symptom {
+        (self.kind, self.key_use)
     }
 }
 

@@ -25,7 +25,7 @@ pub(crate) use lines::trace;
 use crate::application_test::checking::claims::{CHECKS, describe, is_violation};
 use crate::application_test::description::application::Application;
 use crate::application_test::description::config::{PROGRESS, RECOVERY};
-use crate::application_test::observation::claims::{Kind, Sign, Strength, session_signs};
+use crate::application_test::observation::claims::{Kind, Sign, Strength, Symptom, session_signs};
 use crate::application_test::running::{Case, Fault, History, Mode, Run, Runner};
 use crate::campaign::fault::Action;
 use crate::campaign::story;
@@ -62,6 +62,14 @@ impl Run {
             _ => fault.clone(),
         };
         self.case.with_faults(self.case.faults.iter().map(named).collect())
+    }
+
+    /// The symptom of the sign that violates a built-in check, or that precedes the violation of another.
+    pub(crate) fn symptom(&self, check: &str) -> Option<Symptom> {
+        let violates =
+            |it: &&Sign| CHECKS.contains(&(check, it.kind)) && it.strength == Strength::Proof;
+        let own = self.history.signs.iter().filter(violates).find(|it| it.key_use.is_some());
+        own.or_else(|| self.explanation(check)).map(Sign::symptom)
     }
 
     /// The sign that precedes the violation of an invariant, if every worker was healthy until then.

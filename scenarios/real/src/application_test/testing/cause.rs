@@ -3,7 +3,7 @@
 //! A bug usually shows at several consecutive steps, such as all those under one lock. These are one
 //! finding. Each of them is a signature of its own, so accepting one place does not accept another.
 
-use crate::application_test::observation::claims::Kind;
+use crate::application_test::observation::claims::Symptom;
 use crate::application_test::running::{Run, Site};
 use crate::campaign::findings::Cause;
 use locklab_test_report::{Pattern, TestFinding};
@@ -13,8 +13,8 @@ use std::collections::BTreeSet;
 pub(super) struct Violation {
     check: String,
     follows_data_loss: bool,
-    /// The sign that has led to it.
-    sign: Option<Kind>,
+    /// The sign that it is, or that has led to it.
+    sign: Option<Symptom>,
     kinds: BTreeSet<&'static str>,
     /// That of the first fault.
     site: Option<Site>,
@@ -28,7 +28,7 @@ impl Violation {
         Self {
             check: check.to_owned(),
             follows_data_loss: run.history.erased_server.is_some(),
-            sign: run.explanation(check).map(|it| it.kind),
+            sign: run.symptom(check),
             kinds: run
                 .as_injected()
                 .faults
@@ -117,6 +117,7 @@ impl Cause for Violation {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::application_test::observation::claims::Kind;
 
     fn at(step: &str, position: Option<(&'static str, usize)>) -> Violation {
         let site = Some(Site { step: step.to_owned(), position });
@@ -139,6 +140,8 @@ mod tests {
         assert!(!crash.explains(&at("SADD done", Some(("crash", 6)))));
         assert!(!crash.explains(&at("GET installed", Some(("reset", 13)))));
         assert!(!crash.explains(&Violation { follows_data_loss: true, ..crash.clone() }));
-        assert!(!crash.explains(&Violation { sign: Some(Kind::Redelivery), ..crash.clone() }));
+        assert!(
+            !crash.explains(&Violation { sign: Some((Kind::Redelivery, None)), ..crash.clone() })
+        );
     }
 }

@@ -6,7 +6,7 @@
 use super::follow_ups::{Purpose, standard_job};
 use crate::application_test::checking::claims::{CHECKS, describe, is_violation, kind_of};
 use crate::application_test::description::application::Application;
-use crate::application_test::observation::claims::{Kind, Sign, Strength};
+use crate::application_test::observation::claims::{Kind, Sign, Strength, Symptom};
 use crate::application_test::planning::{Survey, Tier, Trace, pursue};
 use crate::application_test::running::{Case, Run};
 use crate::campaign::schedule::{Job, Source};
@@ -17,8 +17,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// How many repetitions for one topic are standard cases.
 const MAX_CONFIRMATIONS: usize = 4;
 
-/// The kind and the subject of a sign.
-type Topic = (Kind, String);
+/// The symptom and the subject of a sign.
+type Topic = (Symptom, String);
 
 /// The kinds of a case's faults, each with whether it waits for the clock.
 type Faults = Vec<(&'static str, bool)>;
@@ -39,7 +39,7 @@ pub(super) struct Leads<'a> {
 }
 
 fn topic(sign: &Sign) -> Topic {
-    (sign.kind, sign.subject.clone())
+    (sign.symptom(), sign.subject.clone())
 }
 
 impl<'a> Leads<'a> {

@@ -167,7 +167,7 @@ impl workload::Runner for Tester<'_> {
             let aimed = Some(aimed).filter(|it| is_new && it.is_tolerated(application))?;
             self.runner.run_in(aimed, Mode::Quick).ok()
         });
-        let sign = |run: &Run| run.explanation(&like.violation).map(|it| it.kind);
+        let sign = |run: &Run| run.symptom(&like.violation);
         let wanted = sign(&like.run.run);
         cases
             .find(|run| {

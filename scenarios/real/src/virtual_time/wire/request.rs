@@ -38,7 +38,7 @@ pub(crate) enum SessionLock {
 }
 
 /// What a request does to a key that serves as a lock, regardless of its holder.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum KeyUse {
     Take,
     Renew,

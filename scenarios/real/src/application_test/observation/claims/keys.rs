@@ -127,12 +127,13 @@ impl Keys {
         self.taken.difference(&self.shared).map(String::as_str)
     }
 
-    /// The first intrusion on each lock.
+    /// The first intrusion of each kind on each lock.
     pub(super) fn signs(&self, scene: &Scene<'_>) -> Vec<Sign> {
         let (operations, mut all) = (scene.operations, Vec::<Sign>::new());
         for change in changes(operations) {
             let (subject, grant) = (without_numbers(change.key), change.hold.grant);
-            let is_new = all.iter().all(|it| it.subject != subject);
+            let key_use = operations[change.position].request.key_use();
+            let is_new = all.iter().all(|it| it.subject != subject || it.key_use != key_use);
             let is_held = scene.is_healthy(&operations[grant], operations[change.position].end());
             if !is_new || !is_held || self.shared.contains(&subject) {
                 continue;
@@ -144,6 +145,7 @@ impl Keys {
                     || reliance.request.key_use() == Some(KeyUse::Renew));
             all.push(Sign {
                 subject,
+                key_use,
                 object: change.key.to_owned(),
                 strength: if is_proof { Strength::Proof } else { Strength::Doubt },
                 ..Sign::between(Kind::Intrusion, operations, [grant, change.position])
