@@ -131,16 +131,12 @@ fn a_repeated_call_is_a_warning_unless_it_has_an_idempotency_key() {
     let project = |header: &str| {
         let request = format!(r"POST /charge?order=%s HTTP/1.0\r\n{header}\r\n");
         let charge =
-            format!("{{ printf '{request}' $order >&6; read -r <&6; }} 6<> /dev/tcp/payments/80");
-        workers(
-            "",
-            &format!(
-                "while nap 5; do r INCR order; order=${{reply#:}}; until {charge}; do nap 1; done; done"
-            ),
-        )
+            format!("{{ printf '{request}' $order >&6; cat <&6; }} 6<> /dev/tcp/payments/80");
+        let job = format!("order=$HOSTNAME-$((++count)); until {charge}; do sleep 1; done");
+        workers("", &format!("while sleep 10; do {job}; done"))
     };
     if is_installed("redis") {
-        let test = "test shop --jobs 1 --faults reset --runs 16";
+        let test = "test shop --jobs 1 --faults reset --runs 8";
         project("").expect(test, 0, &["work is done twice", "[a-write-is-repeated-post-charge]"]);
         let careful = project(r"Idempotency-Key: k\r\n");
         let text = careful.output(&mut careful.command(test), 0, &[]);

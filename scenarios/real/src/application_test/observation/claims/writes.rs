@@ -30,7 +30,9 @@ fn series(operations: &[Operation], vocabulary: &Vocabulary) -> BTreeMap<Series,
     for (position, it @ Operation { route, request, .. }) in operations.iter().enumerate() {
         // Workers compete for a claim by design, and a worker that is called makes its own writes.
         let is_data = request.is_cumulative || route.party == Party::Server && !request.is_claim;
-        let is_done = it.effect == Effect::Change && it.conclusion().is_some() && !it.is_denied();
+        // An endpoint acts on each request that arrives. A server's lost reply leaves the effect open.
+        let is_known = it.conclusion().is_some() || route.party == Party::Endpoint;
+        let is_done = it.effect == Effect::Change && is_known && !it.is_denied();
         if is_data
             && is_done
             && route.party != Party::Worker
