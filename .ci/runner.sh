@@ -12,12 +12,11 @@ scratch=$(mktemp -d)
 declare -A lanes=()
 trap 'kill -- "${lanes[@]/#/-}" 2> /dev/null || true; rm -rf "$scratch"' EXIT
 
-# step COMMAND...: if PASSED names a directory, a step that passes is recorded there, and is not run again.
+# step COMMAND...: if PASSED names a file, a step that passes is added to it, and is not run again.
 step() {
-    local result=ok times TIMEFORMAT='%0R %0U %0S' wall user system record
-    record=${PASSED:+$PASSED/$(cksum <<< "$*" | cut -d' ' -f1)}
-    if [ -f "$record" ]; then
-        tee --append "$scratch/table" < "$record"
+    local result=ok times TIMEFORMAT='%0R %0U %0S' wall user system
+    if [ -n "${PASSED:-}" ] && cut --fields 3 "$PASSED" | grep --fixed-strings --line-regexp -- "$*" > /dev/null; then
+        printf '%-20s  %.90s\n' 'ok, earlier' "$*" | tee --append "$scratch/table"
         return
     fi
     printf '\n== %s\n' "$*"
@@ -25,7 +24,7 @@ step() {
     ({ time "$@" 2>&1; } 2> "$times") || result=FAILED
     read -r wall user system < <(tail --lines 1 "$times")
     printf '%-6s %6s %6s  %.90s\n' "$result" "$wall" "$((user + system))" "$*" | tee --append "$scratch/table"
-    [ -z "$record" ] || [ "$result" != ok ] || { mkdir -p "$PASSED" && tail --lines 1 "$scratch/table" > "$record"; }
+    [ -z "${PASSED:-}" ] || [ "$result" != ok ] || printf '%s\t%s\t%s\n' "$wall" "$((user + system))" "$*" >> "$PASSED"
 }
 
 # start FUNCTION: runs its steps in the background, in their own process group.

@@ -29,7 +29,7 @@ spec:
           restartPolicy: Never
           containers:
             - name: part
-              image: registry.example/locklab:0.2.0
+              image: registry.example/locklab:0.3.0
               command: [sh, -c]
               args:
                 - |
@@ -67,7 +67,7 @@ spec:
           restartPolicy: Never
           containers:
             - name: merge
-              image: registry.example/locklab:0.2.0
+              image: registry.example/locklab:0.3.0
               command: [sh, -c]
               args:
                 - |

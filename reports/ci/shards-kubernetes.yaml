@@ -19,7 +19,7 @@ spec:
       restartPolicy: Never
       containers:
         - name: part
-          image: registry.example/locklab:0.2.0
+          image: registry.example/locklab:0.3.0
           env: [{ name: FIRST_SEED, value: "1" }]
           command: [sh, -c]
           args:

@@ -1,5 +1,6 @@
 //! The kinds of JSON file that commands read, for errors about a file of the wrong kind.
 
+use locklab_formats::read::declared_schema;
 use locklab_scenarios::input::read_text;
 use std::fs::File;
 use std::io::Read;
@@ -20,15 +21,6 @@ pub(crate) fn written_by(wanted: &str) -> Option<&'static str> {
     KINDS.iter().find(|(_, name, _)| *name == wanted).map(|(.., command)| *command)
 }
 
-/// Returns the schema that a JSON file declares.
-pub(crate) fn schema_of(json: &[u8]) -> Option<String> {
-    #[derive(serde::Deserialize)]
-    struct Label {
-        schema: String,
-    }
-    serde_json::from_slice(json).ok().map(|label: Label| label.schema)
-}
-
 /// Returns true if this is a regular file that begins by declaring one of Locklab's schemas.
 pub(crate) fn is_own(path: &Path) -> bool {
     let mut start = Vec::new();
@@ -46,7 +38,7 @@ pub(crate) fn mismatch(wanted: &str, path: &Path) -> Option<String> {
     if text.trim_ascii().is_empty() {
         return Some("it is empty".to_owned());
     }
-    let schema = schema_of(text.as_bytes())?;
+    let schema = declared_schema(&text)?;
     let (schema, _version) = schema.strip_prefix("locklab/")?.split_once('/')?;
     let (_, name, _) = KINDS.iter().find(|(known, name, _)| *known == schema && *name != wanted)?;
     Some(match schema {

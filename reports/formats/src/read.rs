@@ -56,6 +56,11 @@ pub(crate) fn schema_of(text: &str, expected: &'static str) -> Result<String, Re
     serde_json::from_str::<Label>(text)?.schema.ok_or(ReadError::MissingSchema(expected))
 }
 
+/// Returns the schema of a text, if that is JSON and has one.
+pub fn declared_schema(text: &str) -> Option<String> {
+    schema_of(text, "").ok()
+}
+
 pub(crate) fn check_schema(found: &str, expected: &'static str) -> Result<(), ReadError> {
     match found == expected {
         true => Ok(()),

@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>locklab</groupId>
   <artifactId>locklab-adapter</artifactId>
-  <version>0.2.0</version>
+  <version>0.3.0</version>
   <description>Write a Locklab adapter for a Java lock library.</description>
   <licenses>
     <license>

@@ -4,7 +4,6 @@
 mod test_reports;
 
 use crate::error::CliError;
-use crate::file_kinds;
 use crate::input::{parse_report, read_text};
 use crate::output::report_files::{OpenOutputFiles, OutputFiles};
 use crate::output::{self, Format, Output, note};
@@ -57,7 +56,7 @@ impl Merge {
         let mut parts = self.parts.iter().map(|path| Ok((&**path, read_text(path)?))).peekable();
         let first = parts.peek().and_then(|part: &Part<'_>| part.as_ref().ok());
         let first = first.map_or("", |(_, text)| text);
-        let schema = file_kinds::schema_of(first.as_bytes());
+        let schema = locklab_formats::read::declared_schema(first);
         #[cfg(unix)]
         if crate::input::saved_test::is_one(first) {
             if self.min_seed.is_some() {

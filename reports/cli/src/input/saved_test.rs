@@ -1,7 +1,6 @@
 //! A saved report of `locklab test`, as the input of `report` and `gate`.
 
 use crate::error::CliError;
-use crate::file_kinds;
 use locklab_test_report::TestReport;
 use std::path::Path;
 
@@ -10,7 +9,7 @@ const KIND: &str = "a report of `test`";
 
 /// Returns true if this is the text of such a report, of any version.
 pub(crate) fn is_one(text: &str) -> bool {
-    file_kinds::schema_of(text.as_bytes()).is_some_and(|it| it.starts_with("locklab/test/"))
+    locklab_formats::read::declared_schema(text).is_some_and(|it| it.starts_with("locklab/test/"))
 }
 
 /// Parses the text of a file.

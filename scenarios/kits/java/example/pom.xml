@@ -14,7 +14,7 @@
     <dependency>
       <groupId>locklab</groupId>
       <artifactId>locklab-adapter</artifactId>
-      <version>0.2.0</version>
+      <version>0.3.0</version>
       <scope>test</scope>
     </dependency>
     <dependency>
