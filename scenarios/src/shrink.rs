@@ -31,6 +31,7 @@ use crate::scenario::Scenario;
 use locklab_contract::contract::Guarantee;
 use locklab_contract::time::Time;
 use locklab_core::spec::Verdict;
+use locklab_sim::explore::Exploration;
 use locklab_sim::schedule::Schedule;
 use locklab_sim::{Recording, RunOutcome};
 use std::collections::{BTreeMap, BTreeSet};
@@ -243,7 +244,15 @@ impl Shrinker<'_> {
 
     /// Runs a trial of a scenario, and returns true if it violates the guarantee.
     fn attempt(&mut self, scenario: &Scenario, source: &RngSource) -> bool {
-        let outcome = run(self.entry, &self.trial_of(scenario), source, Recording::Nothing);
+        let trial = self.trial_of(scenario);
+        let outcome = match source {
+            // A stalled run has many unknown outcomes, so the check of its history can take seconds.
+            RngSource::Seed(seed) if self.guarantee.is_liveness() => {
+                let unchecked = Exploration { history: None, ..Exploration::default() };
+                self.entry.build(&trial).explore(&trial, *seed, unchecked).outcome
+            }
+            _ => run(self.entry, &trial, source, Recording::Nothing),
+        };
         self.runs += 1;
         self.spent += (outcome.steps / STEPS_PER_RUN).max(1);
         let violated = violated_at(&outcome, self.guarantee);
