@@ -22,6 +22,11 @@ fn micros(nanos: u64) -> u64 {
     nanos / 1000
 }
 
+/// The microseconds from the previous time to this one, which are shorter to write. It then becomes the previous one.
+fn since(previous: &mut u64, nanos: u64) -> i64 {
+    micros(nanos).cast_signed() - micros(std::mem::replace(previous, nanos)).cast_signed()
+}
+
 /// The data of a report's page.
 pub(super) fn report(report: &Report) -> String {
     let mut texts = Texts::default();
@@ -219,20 +224,27 @@ fn told(failure: &ReportFailure, texts: &mut Texts) -> Value {
         .iter()
         .map(|one| json!([guarantee(&one.guarantee), micros(one.at), texts.number(&one.reason)]))
         .collect();
-    let story: Vec<Value> = failure.story.iter().map(|line| line_row(line, texts)).collect();
+    let mut previous = 0;
+    let story = Vec::from_iter(failure.story.iter().map(|it| line_row(it, &mut previous, texts)));
     let drawn = failure.diagram.as_ref().map(|diagram| diagram_row(diagram, texts));
     json!([breaks, story, drawn])
 }
 
-fn line_row(line: &ReportLine, texts: &mut Texts) -> Value {
+fn line_row(line: &ReportLine, previous: &mut u64, texts: &mut Texts) -> Value {
     let marks = ["event", "consequence", "fault", "break", "fold"];
     // What is no mark is an event.
     let mark = marks.iter().position(|known| *known == line.mark).unwrap_or_default();
-    json!([micros(line.at), line.node.as_deref().unwrap_or(""), mark, texts.number(&line.text)])
+    json!([
+        since(previous, line.at),
+        line.node.as_deref().unwrap_or(""),
+        mark,
+        texts.number(&line.text)
+    ])
 }
 
 fn diagram_row(diagram: &Diagram, texts: &mut Texts) -> Value {
     let token = |token: Option<u64>| token.map_or(json!(-1), |token| json!(token));
+    let mut previous = 0;
     let messages: Vec<Value> = diagram
         .messages
         .iter()
@@ -244,15 +256,9 @@ fn diagram_row(diagram: &Diagram, texts: &mut Texts) -> Value {
                 ArrowFate::Cut => 3,
                 ArrowFate::Undelivered => 4,
             };
-            let arrived = arrow.arrived.map_or(json!(-1), |at| json!(micros(at)));
-            json!([
-                arrow.from,
-                arrow.to,
-                micros(arrow.sent),
-                arrived,
-                fate,
-                texts.number(&arrow.text)
-            ])
+            let sent = since(&mut previous, arrow.sent);
+            let took = arrow.arrived.map(|at| since(&mut { previous }, at));
+            json!([arrow.from, arrow.to, sent, took, fate, texts.number(&arrow.text)])
         })
         .collect();
     let bars = |bars: &[Bar]| -> Vec<Value> {

@@ -368,15 +368,27 @@ function tips() {
 
 const DATA = JSON.parse(document.getElementById("data").textContent);
 
-/** Resolves the interned strings of a story. */
-const storyOf = (rows, texts = DATA.texts) => rows.map(([at, node, mark, text]) => [at, node, mark, texts[text]]);
+/** Resolves the interned strings of a story. Each row has its time relative to the previous row. */
+function storyOf(rows, texts = DATA.texts) {
+  let at = 0;
+  return rows.map(([later, node, mark, text]) => [(at += later), node, mark, texts[text]]);
+}
+
+/** Does the same for messages. One that was not delivered arrives at -1. */
+function messagesOf(rows, texts) {
+  let sent = 0;
+  return rows.map(([from, to, later, took, fate, text]) => {
+    sent += later;
+    return [from, to, sent, took === null ? -1 : sent + took, fate, texts[text]];
+  });
+}
 
 /** Unpacks a diagram into named fields, and resolves its interned strings. */
 function diagramOf([[from, to, runEnd], lines_, lanes, lanesLeftOut, messages, messagesLeftOut, beliefs, accounts, bands_, tokens_, leaders_, endings_],
   texts = DATA.texts) {
   return {
     from, to, runEnd, lines: lines_, lanes, lanesLeftOut, messagesLeftOut, beliefs, accounts, tokens: tokens_, leaders: leaders_, endings: endings_,
-    messages: messages.map((row) => [...row.slice(0, 5), texts[row[5]]]),
+    messages: messagesOf(messages, texts),
     bands: bands_.map((row) => [...row.slice(0, 4), texts[row[4]]]),
   };
 }
