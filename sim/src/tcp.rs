@@ -5,7 +5,9 @@
 use std::time::Duration;
 
 const HANDSHAKE_RTO: Duration = Duration::from_secs(1);
-const MIN_RTO: Duration = Duration::from_millis(200);
+
+/// The shortest time before a retransmission.
+pub const MIN_RTO: Duration = Duration::from_millis(200);
 
 /// The longest time between two retransmissions.
 pub const MAX_RTO: Duration = Duration::from_secs(120);

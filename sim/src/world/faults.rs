@@ -210,7 +210,7 @@ impl Host for World {
 
     fn lift_rules(&mut self, strike: u64) {
         self.links.rules.retain(|rule| rule.strike != strike);
-        self.report_backoffs();
+        self.report_held_back();
     }
 
     fn begin_at(&mut self, slot: usize, fault: usize, what: NodeFault) -> Result<(), Infallible> {
@@ -282,7 +282,7 @@ impl Host for World {
             NodeFault::Crashed(_) => {
                 if !node.up && node.faults.down.is_empty() {
                     self.start(slot);
-                    self.report_backoffs();
+                    self.report_held_back();
                 }
             }
             NodeFault::ClockRate(_) => {

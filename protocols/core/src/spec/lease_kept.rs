@@ -10,7 +10,7 @@
 //! 2. The client of a renewing lock reports the lock as lost while the servers still record it as
 //!    the owner, although *no* node was affected by a fault for half a lease.
 //!
-//! A fault affects a node until its connections have retransmitted what the fault held back.
+//! A fault affects a node until its connections have delivered what the fault held back.
 //!
 //! While a server is down, the running servers may lack state that is safe on its disk. An owner
 //! that disappears at such a time, before its lease expires, is only *missing*. This becomes a

@@ -204,7 +204,11 @@ impl Linearizable {
                 Completion::Unknown => (lock, OperationOutcome::Unknown),
             },
             LockEvent::Lost { lock } => {
-                let is_kept = run.owns(process, lock) || run.a_server_is_down();
+                // The account can lag behind the server that has made the grant.
+                let mut of_lock =
+                    self.leases.range((lock, FIRST)..).take_while(|it| it.0.0 == lock);
+                let is_reported = of_lock.any(|it| *it.1 == (process, true));
+                let is_kept = is_reported || run.owns(process, lock) || run.a_server_is_down();
                 let lease = match is_kept {
                     true if run.nests_read(process.client, lock) => LostLease::Downgrading,
                     true => LostLease::Kept,

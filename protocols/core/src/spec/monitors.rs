@@ -124,8 +124,8 @@ impl Monitors {
         }
     }
 
-    /// Records that a fault has ended, but that a connection of this node retransmits what the fault
-    /// dropped only at a later time.
+    /// Records that a fault has ended, but that a connection of this node delivers what the fault
+    /// dropped or delayed only at a later time.
     pub fn held_back(&mut self, node: NodeId, until: Time) {
         if let Some(monitor) = &mut self.lease_kept {
             monitor.held_back(node, until);

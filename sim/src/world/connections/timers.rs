@@ -28,20 +28,22 @@ impl World {
         self.queue.push(due, Next::Retransmit { end: id, timer });
     }
 
-    /// Tells the monitors about the lock's messages that now wait only for a backoff to end.
-    pub(in crate::world) fn report_backoffs(&mut self) {
+    /// Tells the monitors about the connections of the lock that a fault still holds up after its
+    /// end: by a delayed message, behind which all others wait, or by a backoff.
+    pub(in crate::world) fn report_held_back(&mut self) {
         // The heal ends every backoff.
-        if self.now >= Time::ZERO + self.plan.heal_at {
-            return;
-        }
+        let is_healed = self.now >= Time::ZERO + self.plan.heal_at;
         for id in self.connections.ids() {
             let end = &self.connections[id];
-            let Some(Stall { due, .. }) = end.stall.filter(|_| end.has_unsent()) else { continue };
             let (from, to) = self.connections.slots(id);
-            let nodes = [self.nodes[from].id, self.nodes[to].id];
             let is_open =
                 self.nodes[to].has_power && self.links.blocking(from, to).next().is_none();
-            if is_open && !nodes.contains(&NodeId::Storage) {
+            let backoff = end.stall.filter(|_| end.has_unsent() && is_open && !is_healed);
+            let arrival = (end.in_flight > 0).then_some(end.last_arrival);
+            let nodes = [self.nodes[from].id, self.nodes[to].id];
+            if let Some(due) = backoff.map(|Stall { due, .. }| due).max(arrival)
+                && !nodes.contains(&NodeId::Storage)
+            {
                 nodes.into_iter().for_each(|node| self.observer.held_back(node, due));
             }
         }

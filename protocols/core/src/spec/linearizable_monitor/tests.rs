@@ -156,6 +156,25 @@ fn a_write_hold_that_is_lost_during_a_downgrade_ends_when_the_servers_list_a_rea
 }
 
 #[test]
+fn a_lost_lease_can_expire_although_the_account_listed_it_only_after_the_loss() {
+    let verdict = |expires: bool| {
+        let (lock, owner) = (LockId(1), History::new().owner(1));
+        let grant = LeaseEvent::Granted { lock, owner, lease: None };
+        let first = History::new().at(1).acquires(1, 1).see(ServerId(1), grant);
+        let lost = first.at(2).granted(1, 1, None).at(3).lost(1, 1);
+        let mut history = lost.at(4).acquires(1, 1).at(5).owners(1, [1]).at(6);
+        if expires {
+            history = history.see(ServerId(1), LeaseEvent::Expired { lock, owner });
+        }
+        let second = history.see(ServerId(1), grant).at(7).granted(1, 1, None);
+        let released = second.at(8).releases(1, 1).at(9).released(1, 1, Completion::Done);
+        then_granted_to_2(released).judge(of(true, false))
+    };
+    assert_eq!(verdict(true), Verdict::Held);
+    assert!(verdict(false).is_broken());
+}
+
+#[test]
 fn a_lease_that_ended_is_not_prolonged() {
     let lock = LockId(1);
     let renewed = |history: History| {
