@@ -156,7 +156,9 @@ fn keeps(assumption: Assumption, scenario: &Scenario) -> Result<(), Breach> {
         Assumption::SyncAtMost(most) => within(most, scenario.sync_time, "a sync takes"),
         Assumption::DelayAtMost(most) => within(most, delay(scenario), "a message may take"),
         Assumption::UsualDelayAtMost(most) => {
-            within(most, slowest(scenario, Delay::usual), "a message typically takes up to")
+            let usual = slowest(scenario, Delay::usual);
+            let usual = usual.saturating_add(retransmission::mean_wait(scenario)?);
+            within(most, usual, "a message typically takes up to")
         }
         Assumption::ClockRateWithinPercent(percent) => {
             none(scenario, |fault| fault.kind.harm().rate_error_percent > percent)

@@ -151,7 +151,7 @@ fn change(pace: Pace, scenario: &Scenario) -> Result<Duration, Breach> {
 }
 
 /// The percentage of messages that are lost on the worst link, rounded up.
-fn lost(scenario: &Scenario) -> Result<u32, Breach> {
+pub(super) fn lost(scenario: &Scenario) -> Result<u32, Breach> {
     let network = &scenario.network;
     let losses = network.links.iter().map(|link| link.loss_percent).chain([network.loss_percent]);
     match losses.map(|lost| Percent::from_field(lost).ceil()).fold(0, u32::max) {

@@ -1,11 +1,12 @@
 //! Whether a connection can hold a message back, which delays it without a bound.
 
 use super::reach::{NodeKind, cuts_off, reaches};
-use super::{Breach, none, share, within};
+use super::{Breach, none, pace, share, within};
 use crate::scenario::Scenario;
 use locklab_contract::contract::Guarantee;
 use locklab_sim::fault::{DiskLoss, Fault, FaultDuration};
 use locklab_sim::network::Transport;
+use locklab_sim::tcp::MIN_RTO;
 use std::time::Duration;
 
 /// Checks that no message on which a guarantee depends has to be retransmitted. If only the links
@@ -18,6 +19,17 @@ pub(super) fn is_unneeded(guarantee: Guarantee, scenario: &Scenario) -> Result<(
     };
     share(scenario, 0, |percents| percents.0, "are lost")?;
     none(scenario, |fault| parts.iter().any(|part| silences(fault, *part)))
+}
+
+/// Returns the mean time for which the base loss rate holds up a message on a connection. Each loss
+/// in a row doubles the wait, so the mean has no bound if half of the packets are lost.
+pub(super) fn mean_wait(scenario: &Scenario) -> Result<Duration, Breach> {
+    if scenario.network.transport != Transport::Connections {
+        return Ok(Duration::ZERO);
+    }
+    share(scenario, 49, |percents| percents.0, "are lost")?;
+    let lost = pace::lost(scenario)?;
+    Ok(MIN_RTO * lost / (100 - 2 * lost))
 }
 
 /// Checks the total time for which links may drop every retransmission.

@@ -414,3 +414,16 @@ fn a_promise_applies_only_if_all_its_assumptions_hold() {
     let paused = calm.fault(crate::scenario::granted(), pause);
     assert!(inside(&promise, &paused).is_err());
 }
+
+#[test]
+fn lost_packets_add_to_the_typical_delay_only_on_connections() {
+    let network = |transport: &str, lost: u32| {
+        format!("[network]\ndelay = '5ms'\ntransport = '{transport}'\nloss_percent = {lost}")
+    };
+    let limit = Assumption::UsualDelayAtMost(Duration::from_millis(30));
+    kept(limit, &network("connections", 10));
+    kept(limit, &network("datagrams", 50));
+    for lost in [11, 50, 100] {
+        assert!(held_against(limit, &network("connections", lost)).is_err(), "{lost}");
+    }
+}

@@ -121,3 +121,33 @@ fn a_product_that_leaks_after_an_outage_promises_no_waste_only_without_one() {
     });
     assert_eq!(results, [(true, false), (false, true)]);
 }
+
+#[test]
+fn a_retransmitted_statement_is_outside_the_promise_of_a_single_run() {
+    let calm = "heal_at = '30s'
+        lock.shedlock = { database_time = true, lock_at_least = '3s', statement_timeout = '8s' }
+        workload = { hold = '1s', arrivals.scheduled = '10s' }\n";
+    let cut = "[[fault]]\nwhen = '9900ms'\ncut = { from = 'client 1', to = 'servers', for = '4s' }";
+    let is_promised = |text: &str| {
+        let scenario = parse(&format!("name = 'some'\n{text}"));
+        let lock = Registry::builtin().build("shedlock", &scenario).expect("a built-in lock");
+        promised(lock.as_ref(), &scenario).contains(&Guarantee::NoDoubleRun)
+    };
+    let late = format!("{calm}{cut}");
+    assert_eq!(violations("shedlock", Guarantee::NoDoubleRun, &late), [10, 10, 0]);
+    assert_eq!([is_promised(calm), is_promised(&late)], [true, false]);
+}
+
+/// The fault delays a renewal, which holds up those of the next grant too.
+#[test]
+fn a_delayed_message_excuses_the_renewals_that_wait_behind_it() {
+    let text = "heal_at = '12s'
+        clients = 1
+        servers = 3
+        lock.lease = '1s'
+        workload = { hold = '2s', think = '100ms' }
+        [[fault]]
+        when = { event = 'granted', after = '200ms' }
+        delay = { from = 'subject', to = ['server 2', 'server 3'], by = '10s', for = '400ms' }";
+    assert_eq!(violations("two-phase", Guarantee::LeaseKept, text), [0, 0, 0]);
+}

@@ -63,7 +63,8 @@ pub enum Assumption {
     SyncAtMost(Duration),
     /// No message is in flight for longer than this.
     DelayAtMost(Duration),
-    /// 99.9 % of messages take no longer than this, apart from temporary faults.
+    /// 99.9 % of messages take no longer than this, apart from temporary faults. On connections,
+    /// the mean wait for the retransmission of lost packets counts too.
     UsualDelayAtMost(Duration),
     /// Every clock's drift is within this percentage.
     ClockRateWithinPercent(u32),

@@ -160,11 +160,7 @@ impl ShedLock {
                 Assumption::DelayAtMost(share),
                 Assumption::SyncAtMost(share),
                 Assumption::ClockRateWithinPercent(0),
-            ]);
-        }
-        if delays_count && self.retransmit_every.is_some() {
-            // A statement that is retransmitted can arrive at any later time.
-            assumes.extend([
+                // A statement that its connection retransmits can arrive at any later time.
                 Assumption::NoPartition,
                 Assumption::NoLoss,
                 Assumption::ServersStayUp,
