@@ -143,6 +143,7 @@ fn a_retransmitted_statement_is_outside_the_promise_of_a_single_run() {
 fn a_delayed_message_excuses_the_renewals_that_wait_behind_it() {
     let text = "heal_at = '12s'
         clients = 1
+        protocols = ['two-phase']
         servers = 3
         lock.lease = '1s'
         workload = { hold = '2s', think = '100ms' }
