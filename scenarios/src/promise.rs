@@ -156,9 +156,7 @@ fn keeps(assumption: Assumption, scenario: &Scenario) -> Result<(), Breach> {
         Assumption::SyncAtMost(most) => within(most, scenario.sync_time, "a sync takes"),
         Assumption::DelayAtMost(most) => within(most, delay(scenario), "a message may take"),
         Assumption::UsualDelayAtMost(most) => {
-            let usual = slowest(scenario, Delay::usual);
-            let usual = usual.saturating_add(retransmission::mean_wait(scenario)?);
-            within(most, usual, "a message typically takes up to")
+            within(most, usual_delay(scenario)?, "a message typically takes up to")
         }
         Assumption::ClockRateWithinPercent(percent) => {
             none(scenario, |fault| fault.kind.harm().rate_error_percent > percent)
@@ -354,6 +352,10 @@ pub(crate) fn delay(scenario: &Scenario) -> Duration {
         + more.sum::<Duration>()
         + standstill(scenario, NodeKind::Storage)
         + scenario.storage_sync_time.unwrap_or_default().saturating_sub(scenario.sync_time)
+}
+
+fn usual_delay(scenario: &Scenario) -> Result<Duration, Breach> {
+    Ok(slowest(scenario, Delay::usual).saturating_add(retransmission::mean_wait(scenario)?))
 }
 
 /// The maximum number of messages queued at a server per client, including those that other servers
