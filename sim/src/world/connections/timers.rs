@@ -39,7 +39,9 @@ impl World {
             let is_open =
                 self.nodes[to].has_power && self.links.blocking(from, to).next().is_none();
             let backoff = end.stall.filter(|_| end.has_unsent() && is_open && !is_healed);
-            let arrival = (end.in_flight > 0).then_some(end.last_arrival);
+            // A message that is only as slow as usual excuses nothing.
+            let usual = self.now + self.links.quality(from, to).delay.usual();
+            let arrival = Some(end.last_arrival).filter(|at| end.in_flight > 0 && *at > usual);
             let nodes = [self.nodes[from].id, self.nodes[to].id];
             if let Some(due) = backoff.map(|Stall { due, .. }| due).max(arrival)
                 && !nodes.contains(&NodeId::Storage)
