@@ -152,3 +152,15 @@ fn a_delayed_message_excuses_the_renewals_that_wait_behind_it() {
         delay = { from = 'subject', to = ['server 2', 'server 3'], by = '10s', for = '400ms' }";
     assert_eq!(violations("two-phase", Guarantee::LeaseKept, text), [0, 0, 0]);
 }
+
+/// The client only waits, so it would never learn that the server's end has timed out.
+#[test]
+fn the_heal_ends_no_connection_whose_messages_are_delayed() {
+    let text = "heal_at = '5s'
+        lock.postgres.keepalive = '200ms'
+        network.delay = '1ms'
+        [[fault]]
+        when = '1s'
+        delay = { from = 'servers', to = 'clients', by = '10s', for = 'heal' }";
+    assert_eq!(violations("postgres", Guarantee::Progress, text)[0], 0);
+}

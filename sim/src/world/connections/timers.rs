@@ -108,7 +108,12 @@ impl World {
             let resent = self.now + tcp::backoff(true, 0);
             let is_late = end.last_arrival > resent + self.links.quality(from, to).delay.plain();
             if is_late && end.in_flight > 0 && end.state != State::Closed {
+                let was_stalled = end.stall.is_some();
                 self.lose_flight(id);
+                // A delay alone ends no connection, so it does not count towards the timeout.
+                if let Some(stall) = self.connections[id].stall.as_mut().filter(|_| !was_stalled) {
+                    stall.since = self.now;
+                }
             }
             if let Some(Stall { timer, .. }) = self.connections[id].stall {
                 self.queue.push(self.now, Next::Retransmit { end: id, timer });
