@@ -3,7 +3,7 @@
 #
 #     raft-rs.sh [lint | correct | mistakes | model | as_a_user | omnipaxos]...
 #
-# MISTAKES is a pattern that selects some of the mistakes, and SEEDS sets the number of seeds of the gate's baseline.
+# MISTAKES is a pattern that selects some of the mistakes.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
@@ -49,17 +49,18 @@ expect() {
 record_baseline() {
     [ ! -f "$scratch/baseline.json" ] || return 0
     enter none
-    expect 0 'no unexpected results' ./main compare raft-rs-lock --seeds "${SEEDS:-20}" --json report.json
+    expect 0 'no unexpected results' ./main compare raft-rs-lock --seeds 20 --json report.json
     expect 0 updated ./main gate --baseline ../baseline.json --report report.json --update
 }
 
 lint() {
-    (cd "$example" && cargo fmt --check)
-    enter none
-    clippy=(clippy-driver "${flags[@]}" --emit metadata --out-dir lints -D warnings)
+    cd "$example"
+    cargo fmt --check
+    export CARGO_MANIFEST_DIR=$example
+    clippy=(clippy-driver "${flags[@]}" --emit metadata --out-dir "$scratch/lints" -D warnings)
     "${clippy[@]}" "${library[@]}"
     for file in src/main.rs tests/*.rs; do
-        "${clippy[@]}" "${user[@]}" --test "$file"
+        "${clippy[@]}" --extern "raft_rs_lock=$scratch/lints/libraft_rs_lock.rmeta" --test "$file"
     done
 }
 

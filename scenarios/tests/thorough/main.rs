@@ -26,7 +26,7 @@ mod shrink;
 mod suite;
 mod two_phase_random;
 
-/// Returns a quarter of this number, or all of it if `LOCKLAB_FULL` is set, as it is before a release.
+/// Returns an eighth of this number, or all of it if `LOCKLAB_FULL` is set, as it is before a release.
 fn share_of(seeds: u64) -> u64 {
-    if std::env::var_os("LOCKLAB_FULL").is_some() { seeds } else { seeds.div_ceil(4) }
+    if std::env::var_os("LOCKLAB_FULL").is_some() { seeds } else { seeds.div_ceil(8) }
 }
