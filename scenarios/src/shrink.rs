@@ -7,7 +7,8 @@
 //! default decisions, then with the original seed, then with a few other seeds.
 //!
 //! Finally the [schedule](Schedule) is shrunk to the random decisions that matter, so the result
-//! does not depend on a seed.
+//! does not depend on a seed. A schedule also holds the delays and losses that faults caused, so a
+//! trial counts only if its scenario can still cause them.
 //!
 //! Liveness violations are an exception: without randomness, clients that poll in lockstep can
 //! starve. These runs keep their full schedule.
@@ -29,6 +30,7 @@ use crate::promise::finite_work::promised;
 use crate::registry::RegisteredLock;
 use crate::scenario::Scenario;
 use locklab_contract::contract::Guarantee;
+use locklab_contract::id::NodeId;
 use locklab_contract::time::Time;
 use locklab_core::spec::Verdict;
 use locklab_sim::explore::Exploration;
@@ -43,6 +45,9 @@ pub const DEFAULT_RUNS: u64 = 4_000;
 
 /// The number of seeds that are tried in addition to the failure's own.
 const OTHER_SEEDS: u64 = 3;
+
+/// How often a schedule is tried, each time without the decisions that the scenario cannot make.
+const TRIALS_PER_SOURCE: u32 = 3;
 
 /// A run counts against the limit once for every this many steps.
 const STEPS_PER_RUN: u64 = 2_000;
@@ -149,6 +154,7 @@ pub fn shrink(
             entry,
             guarantee,
             must_be_promised,
+            must_be_planned: first.unplanned.is_empty(),
             scenario: scenario.clone(),
             source: source.clone(),
             origin: source.clone(),
@@ -210,11 +216,22 @@ fn size(entry: &RegisteredLock, scenario: &Scenario, outcome: &RunOutcome) -> Fa
     }
 }
 
+/// The result of one trial.
+#[derive(PartialEq)]
+enum Trial {
+    Held,
+    Violated,
+    /// The guarantee is violated, but the schedule did to these messages what the scenario cannot.
+    Unplanned(Vec<(NodeId, NodeId, u32)>),
+}
+
 /// The state of shrinking one failure.
 struct Shrinker<'a> {
     entry: &'a RegisteredLock,
     guarantee: Guarantee,
     must_be_promised: bool,
+    /// False if the original schedule itself causes the failure, as that of a model's trace does.
+    must_be_planned: bool,
     /// The smallest failing scenario so far, and the random decisions with which it fails.
     scenario: Scenario,
     source: RngSource,
@@ -242,8 +259,8 @@ impl Shrinker<'_> {
         Scenario { settle, ..scenario.clone() }
     }
 
-    /// Runs a trial of a scenario, and returns true if it violates the guarantee.
-    fn attempt(&mut self, scenario: &Scenario, source: &RngSource) -> bool {
+    /// Runs a trial of a scenario.
+    fn attempt(&mut self, scenario: &Scenario, source: &RngSource) -> Trial {
         let trial = self.trial_of(scenario);
         let outcome = match source {
             // A stalled run has many unknown outcomes, so the check of its history can take seconds.
@@ -255,15 +272,21 @@ impl Shrinker<'_> {
         };
         self.runs += 1;
         self.spent += (outcome.steps / STEPS_PER_RUN).max(1);
-        let violated = violated_at(&outcome, self.guarantee);
-        if violated.is_some() {
-            self.size = size(self.entry, scenario, &outcome);
-            self.due = self.due.and(violated);
-        }
+        let result = match violated_at(&outcome, self.guarantee) {
+            None => Trial::Held,
+            Some(_) if self.must_be_planned && !outcome.unplanned.is_empty() => {
+                Trial::Unplanned(outcome.unplanned)
+            }
+            violated => {
+                self.size = size(self.entry, scenario, &outcome);
+                self.due = self.due.and(violated);
+                Trial::Violated
+            }
+        };
         if (self.on_progress)(ShrinkProgress { runs: self.runs, size: self.size }).is_break() {
             self.most_runs = 0;
         }
-        violated.is_some()
+        result
     }
 
     fn pass_until_nothing_helps(&mut self) {
@@ -292,10 +315,18 @@ impl Shrinker<'_> {
         if self.must_be_promised && !promised(lock.as_ref(), &scenario).contains(&self.guarantee) {
             return false;
         }
-        for source in self.sources() {
-            if self.attempt(&scenario, &source) {
-                (self.scenario, self.source) = (scenario, source);
-                return true;
+        for mut source in self.sources() {
+            for _ in 0..TRIALS_PER_SOURCE {
+                match (self.attempt(&scenario, &source), &mut source) {
+                    (Trial::Violated, _) => {
+                        (self.scenario, self.source) = (scenario, source);
+                        return true;
+                    }
+                    (Trial::Unplanned(messages), RngSource::Schedule(schedule)) => {
+                        messages.iter().for_each(|it| drop(schedule.messages.remove(it)));
+                    }
+                    _ => break,
+                }
             }
         }
         false

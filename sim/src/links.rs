@@ -147,6 +147,25 @@ impl Links {
         self.rules.iter().filter(takes).map(|rule| rule.fault)
     }
 
+    /// Returns false if [`Self::fate`] cannot make a message arrive this late or this often.
+    pub(crate) fn can_deliver(&self, from: usize, to: usize, arrives: &[Duration]) -> bool {
+        let quality = self.quality(from, to);
+        let mut longest = quality.delay.longest();
+        let (mut loses, mut duplicates) = (quality.loss_percent > 0, quality.duplicate_percent > 0);
+        for rule in self.rules.iter().filter(|it| it.from.contains(from) && it.to.contains(to)) {
+            match rule.policy {
+                LinkFault::Cut => return true,
+                LinkFault::Loss { .. } => loses = true,
+                LinkFault::Duplicate { .. } => duplicates = true,
+                LinkFault::RenewalLoss => {}
+                LinkFault::Delay(by) => longest = longest.saturating_add(by.longest()),
+                LinkFault::Reorder { by, .. } => longest = longest.saturating_add(by),
+            }
+        }
+        let is_in_time = arrives.iter().all(|delay| *delay <= longest);
+        is_in_time && (loses || !arrives.is_empty()) && (duplicates || arrives.len() < 2)
+    }
+
     /// Decides whether and when a message that is sent now arrives. `rng` is the sender's random
     /// number stream, and `record_hit` is called for each fault that affects the message.
     #[inline(always)]

@@ -410,6 +410,7 @@ impl Observer {
             hits,
             coverage: self.watched.coverage(),
             omitted_messages: self.trace.as_ref().map_or(0, Trace::omitted_messages),
+            unplanned: Vec::new(),
             trace: self.trace.map(Trace::finish).unwrap_or_default(),
         }
     }

@@ -37,6 +37,9 @@ pub struct RunOutcome {
     /// The number of sent messages that the trace omits between the periods of
     /// [`Routine::Within`](crate::trace::Routine::Within).
     pub omitted_messages: u64,
+    /// The messages that a replayed [`Schedule`](crate::Schedule) delayed, lost or duplicated
+    /// although no fault or link could do so at the time.
+    pub unplanned: Vec<(NodeId, NodeId, u32)>,
 }
 
 /// The effect of one fault of the plan.

@@ -339,8 +339,8 @@ impl World {
 
     fn finish(mut self, end: Time, hits: Vec<Hits>) -> (RunOutcome, Schedule) {
         self.observer.measures.servers = self.loads(end);
-        let schedule = self.script.take().map(|script| script.into_schedule());
         let mut outcome = self.observer.finish(self.seed, self.steps, end, hits);
+        let schedule = self.script.take().map(|script| script.finish(&mut outcome));
         // Prefer a violation with two actual holders, because it makes a clearer story.
         if let Some(violation) = self.deadlines.and_then(|it| it.violation)
             && !outcome.verdicts.get(&Guarantee::MutualExclusion).is_some_and(Verdict::is_broken)

@@ -197,6 +197,7 @@ impl LiveRun {
             coverage: Coverage::default(),
             trace: Vec::new(),
             omitted_messages: 0,
+            unplanned: Vec::new(),
         };
         let notes = vec![why.to_owned()];
         Self {

@@ -24,6 +24,7 @@ fn run(seed: u64, verdict: Verdict) -> Totals {
         coverage: Coverage::default(),
         trace: Vec::new(),
         omitted_messages: 0,
+        unplanned: Vec::new(),
     })
 }
 

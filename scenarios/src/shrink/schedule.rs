@@ -1,6 +1,6 @@
 //! Shrinks a schedule by replacing irrelevant decisions with their defaults.
 
-use super::{RngSource, Shrinker};
+use super::{RngSource, Shrinker, Trial};
 use locklab_contract::id::NodeId;
 use locklab_sim::Recording;
 use locklab_sim::schedule::Schedule;
@@ -97,7 +97,8 @@ impl Shrinker<'_> {
     }
 
     fn fails(&mut self, decisions: &[Decision]) -> bool {
-        self.attempt(&self.scenario.clone(), &RngSource::Schedule(schedule(decisions)))
+        let source = RngSource::Schedule(schedule(decisions));
+        self.attempt(&self.scenario.clone(), &source) == Trial::Violated
     }
 }
 

@@ -124,6 +124,7 @@ impl Run {
             coverage: Coverage::default(),
             trace: self.trace,
             omitted_messages: 0,
+            unplanned: Vec::new(),
         }
     }
 }

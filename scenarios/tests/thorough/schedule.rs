@@ -37,6 +37,7 @@ fn plays_again(lock: &dyn AnyLock, scenario: &Scenario, seed: u64) {
     assert_eq!(read, schedule);
     let played = lock.replay(scenario, &read, Recording::Everything);
     assert_eq!(compared(&played), compared(&written), "{place}");
+    assert_eq!(played.unplanned, [], "{place}");
     let differs = played.trace.iter().zip(&written.trace).find(|(one, two)| one != two);
     assert_eq!(differs, None, "{place}");
     let broken = |outcome: &RunOutcome| {

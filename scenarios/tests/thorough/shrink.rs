@@ -9,6 +9,7 @@ use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::shrink::{DEFAULT_RUNS, RngSource, ShrinkResult, shrink};
 use locklab_scenarios::{catalogue, story};
+use locklab_sim::Recording;
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::path::Path;
@@ -106,4 +107,27 @@ fn what_does_not_break_is_not_shrunk() {
         .expect_err("nothing breaks")
         .to_string();
     assert!(error.contains("is not violated"), "{error}");
+}
+
+#[test]
+fn a_recorded_schedule_keeps_the_fault_behind_its_delays_and_loses_the_other() {
+    let text = "name = 'late-write'
+        fencing = 'none'
+        heal_at = '40s'
+        [[fault]]
+        when = '0s'
+        duplicate = { from = 'servers', to = 'clients', percent = 50, for = 'heal' }
+        [[fault]]
+        when = { event = 'checked' }
+        delay = { from = 'subject', to = ['servers', 'storage'], by = '15s', for = '15s' }";
+    let scenario = Scenario::from_toml("some.toml", text).expect("it is valid");
+    let builtin = Registry::builtin();
+    let ttl = builtin.entry("ttl").expect("it is built in");
+    let (_, schedule) = ttl.build(&scenario).record_schedule(&scenario, 1, Recording::Nothing);
+    let (source, guarantee) = (RngSource::Schedule(schedule), Guarantee::NoLostUpdate);
+    let mut go_on = |_| ControlFlow::Continue(());
+    let shrunk = shrink(ttl, &scenario, &source, guarantee, DEFAULT_RUNS, &mut go_on);
+    let outcome = shrunk.expect("it breaks").outcome;
+    assert_eq!(Vec::from_iter(outcome.hits.iter().map(|it| it.kind)), ["delay"]);
+    assert_eq!(outcome.unplanned, []);
 }

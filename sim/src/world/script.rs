@@ -8,7 +8,7 @@ use crate::fault::LinkFault;
 pub(super) use crate::links::Fates;
 use crate::links::LinkQuality;
 use crate::network::Delay;
-use crate::outcome::Fate;
+use crate::outcome::{Fate, RunOutcome};
 use crate::schedule::Schedule;
 use locklab_contract::contract::Span;
 use locklab_contract::id::NodeId;
@@ -29,6 +29,8 @@ pub(super) struct Script {
     draws: Vec<u32>,
     orders: Vec<u32>,
     services: Vec<u32>,
+    /// See [`RunOutcome::unplanned`].
+    unplanned: Vec<(NodeId, NodeId, u32)>,
 }
 
 impl Script {
@@ -43,6 +45,7 @@ impl Script {
             draws: vec![0; nodes],
             orders: vec![0; nodes],
             services: vec![0; nodes],
+            unplanned: Vec::new(),
         }
     }
 
@@ -50,7 +53,8 @@ impl Script {
         self.plays
     }
 
-    pub(super) fn into_schedule(self) -> Schedule {
+    pub(super) fn finish(self, outcome: &mut RunOutcome) -> Schedule {
+        outcome.unplanned = self.unplanned;
         self.schedule
     }
 
@@ -190,7 +194,11 @@ impl World {
         let quality = self.links.quality(from, to);
         let listed = self.script.as_mut().and_then(|script| {
             let key = script.message(from, to);
-            script.schedule.messages.get(&key).cloned()
+            let arrives = script.schedule.messages.get(&key)?;
+            if !self.links.can_deliver(from, to, arrives) {
+                script.unplanned.push(key);
+            }
+            Some(arrives.clone())
         });
         let is_listed = listed.is_some();
         let mut arrives = listed.unwrap_or_else(|| plain(quality));

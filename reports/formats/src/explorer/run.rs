@@ -63,6 +63,7 @@ pub(super) fn of(nodes: &[NodeId], found: &ExploredState) -> RunOutcome {
         coverage: Coverage::default(),
         trace,
         omitted_messages: 0,
+        unplanned: Vec::new(),
     }
 }
 
