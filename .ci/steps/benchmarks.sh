@@ -2,8 +2,9 @@
 # Runs the benchmarks of `locklab test`, and writes the tables of reports/results/benchmarks.md.
 # It takes most of a day on one core. Run it again to continue; another build of Locklab starts afresh.
 #
-#     benchmarks.sh [applications | libraries | seeded | clusters]...
+#     benchmarks.sh [applications | libraries | blind | seeded | clusters]...
 #
+# With SHARD=K/N, the first three run every Nth case from the Kth on, and keep the other rows of their tables.
 # It exits with 1 after a lost bug or a false alarm. The table then shows that result too.
 # shellcheck disable=SC2329 # The parts are called by name.
 set -euo pipefail
@@ -12,9 +13,20 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 unset RUSTFLAGS LOCKLAB_REWRITE
 page=reports/results/benchmarks.md
 
-# in_parallel COMMAND...: runs it for each input line, one on each core. The command keeps its results, so failures show later.
-in_parallel() {
-    xargs --max-procs "$(nproc)" --max-args 1 "$@" >&2 || true
+# sharded TITLE COMMAND...: runs it for this shard of the cases on its input, one on each core, and prints the table of all cases.
+sharded() {
+    local names chosen name status=0
+    mapfile -t names
+    mapfile -t chosen < <(printf '%s\n' "${names[@]}" | split --number "r/${SHARD:-1/1}")
+    # The command keeps its results, so its second run only prints them.
+    printf '%s\n' "${chosen[@]}" | xargs --max-procs "$(nproc)" --max-args 1 "${@:2}" >&2 || true
+    "${@:2}" "${chosen[@]}" > "$work/new" || status=$?
+    sed --quiet "/^## $1\$/,/^## /p" "$page" > "$work/old"
+    head --lines 2 "$work/new"
+    for name in "${names[@]}"; do
+        grep "^| $name |" "$work/new" || grep "^| $name |" "$work/old" || true
+    done
+    return "$status"
 }
 
 # publish TITLE METHOD COMMAND...: replaces a section of the page with the table that the command prints.
@@ -52,20 +64,28 @@ applications() {
         has_application_dependencies || { echo 'error: the applications need what is named above; install it' >&2 && exit 2; }
     fi
     export JOBS=1 WORK=${WORK:-$PWD/target/applications}
-    find scenarios/applications -maxdepth 3 -name app.toml -not -path '*/trial/*' -printf '%h\n' | sed 's|.*/||' | sort | in_parallel scenarios/applications/run.sh
     publish Applications \
         'Each test ends at its first finding. The runs are those until that finding, or the standard cases of a fixed form. CPU time includes shrinking.' \
-        scenarios/applications/run.sh
+        sharded Applications scenarios/applications/run.sh \
+        < <(find scenarios/applications -maxdepth 3 -name app.toml -not -path '*/trial/*' -printf '%h\n' | sed 's|.*/||' | sort)
 }
 
-libraries() {
+# publish_libraries TITLE METHOD GROUP...
+publish_libraries() {
     type consul etcd memcached moto_server pg_ctlcluster > /dev/null 2>&1 ||
         reports/scripts/install-servers.sh redis-server postgresql memcached etcd-server zookeeper consul -- 'moto[server]' >&2
     local run=(scenarios/library-bugs/run.py --locklab "$LOCKLAB" --work "$work/libraries" --jobs 1)
-    sed --quiet 's/^name = "\(.*\)"$/\1/p' scenarios/library-bugs/cases.toml | in_parallel "${run[@]}"
-    publish Libraries 'Each test has five minutes, and ends once it has found its known bug. Its findings include the [confirmed bugs](../../docs/library-bugs.md#bugs-in-current-releases) of that version.' \
-        "${run[@]}" current known held-out fixed held-out-fixed
-    publish 'Libraries of the blind trial' 'Each test has five minutes. Only the violated guarantee is compared, which another bug can violate too.' "${run[@]}" blind
+    publish "$1" "$2" sharded "$1" "${run[@]}" < <("${run[@]}" --list "${@:3}")
+}
+
+libraries() {
+    publish_libraries Libraries \
+        'Each test has five minutes, and ends once it has found its known bug. Its findings include the [confirmed bugs](../../docs/library-bugs.md#bugs-in-current-releases) of that version.' \
+        current known held-out fixed held-out-fixed
+}
+
+blind() {
+    publish_libraries 'Libraries of the blind trial' 'Each test has five minutes. Only the violated guarantee is compared, which another bug can violate too.' blind
 }
 
 seeded() {
@@ -79,7 +99,7 @@ clusters() {
         scenarios/library-bugs/clusters.py --locklab "$LOCKLAB" --work "$work/clusters" --jobs 1
 }
 
-all=(applications libraries seeded clusters)
+all=(applications libraries blind seeded clusters)
 [ $# -gt 0 ] || set -- "${all[@]}"
 for part in "$@"; do
     [[ " ${all[*]} " == *" $part "* ]] || { echo "error: no part is named \`$part\`; choose from: ${all[*]}" >&2 && exit 2; }

@@ -254,6 +254,7 @@ def evaluate(case: Case, report: Case) -> tuple[str, str]:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("select", nargs="*", help="names of cases or groups [default: all]")
+    parser.add_argument("--list", action="store_true", help="only print the names of the cases")
     parser.add_argument("--time", default="5m", help="the time for each case")
     parser.add_argument("--runs", help="the maximum number of runs for each case")
     parser.add_argument("--jobs", help="the number of threads")
@@ -271,6 +272,10 @@ def main() -> int:
     names = {case[key] for case in cases for key in ("name", "group")}
     if unknown := set(arguments.select) - names:
         parser.error(f"not in cases.toml: {', '.join(sorted(unknown))}")
+    selected = [it for it in cases if {it["name"], it["group"]} & set(arguments.select or names)]
+    if arguments.list:
+        print(*(case["name"] for case in selected), sep="\n")
+        return 0
     values = {key: getattr(arguments, key) for key in ("time", "runs", "jobs")}
     limits = [f"--{key}={value}" for key, value in values.items() if value]
     limits += ["--first"] * arguments.first
@@ -278,14 +283,13 @@ def main() -> int:
     print("| Case | Library | Findings | Expected bug found after | Runs | CPU | Result |")
     print("| --- | --- | --- | --- | --- | --- | --- |", flush=True)
     failures = 0
-    for case in cases:
-        if not arguments.select or {case["name"], case["group"]} & set(arguments.select):
-            report = run_case(case, arguments, limits)
-            result, row = evaluate(case, report) if report else ("ERROR", "- | - | - | - | -")
-            if report and result == "ok" and arguments.replay and "expect" in case:
-                result = check_replays(case, report, arguments) or result
-            failures += result != "ok" and not result.startswith("known miss")
-            print(f"| {case['name']} | {row} | {result} |", flush=True)
+    for case in selected:
+        report = run_case(case, arguments, limits)
+        result, row = evaluate(case, report) if report else ("ERROR", "- | - | - | - | -")
+        if report and result == "ok" and arguments.replay and "expect" in case:
+            result = check_replays(case, report, arguments) or result
+        failures += result != "ok" and not result.startswith("known miss")
+        print(f"| {case['name']} | {row} | {result} |", flush=True)
     return 3 if failures else 0
 
 
