@@ -227,9 +227,11 @@ impl Configuration {
         }
         let ending = self.spare.keys().filter(|(_, action)| !action.acquires()).map(|it| it.0);
         let processes = open.active().map(|(_, pending)| pending.process).chain(ending);
-        let mut candidates = Vec::from_iter(processes.chain(caller).flat_map(|it| open.of(it)));
+        let mut processes = Vec::from_iter(processes.chain(caller));
+        processes.sort_unstable();
+        processes.dedup();
+        let mut candidates = Vec::from_iter(processes.into_iter().flat_map(|it| open.of(it)));
         candidates.sort_unstable_by_key(|(id, _)| *id);
-        candidates.dedup_by_key(|(id, _)| *id);
         candidates
     }
 
