@@ -119,7 +119,11 @@ fn a_recorded_schedule_keeps_the_fault_behind_its_delays_and_loses_the_other() {
         duplicate = { from = 'servers', to = 'clients', percent = 50, for = 'heal' }
         [[fault]]
         when = { event = 'checked' }
-        delay = { from = 'subject', to = ['servers', 'storage'], by = '15s', for = '15s' }";
+        [fault.delay]
+        from = 'subject'
+        to = ['servers', 'storage']
+        by.uniform = { min = '1ms', max = '60s' }
+        for = '15s'";
     let scenario = Scenario::from_toml("some.toml", text).expect("it is valid");
     let builtin = Registry::builtin();
     let ttl = builtin.entry("ttl").expect("it is built in");
