@@ -139,6 +139,7 @@ fn a_delay_names_its_request_and_its_case_can_be_edited() {
     run("delay", "nap = {}", 2, "fault 1: `nap` is not a fault");
     run("worker", "worker = 'web'", 2, "must be one of: worker-1");
     run("seed", "sead = 1", 2, "unknown field `sead`");
+    run("seed", "checks_claims = false", 2, "a scenario always checks the claims");
     let side = if scenario.contains("\nreply") { "reply" } else { "request" };
     run(side, "request = 'DELETE /all'", 2, "worker-1 has no message `DELETE all`");
 }

@@ -408,12 +408,13 @@ fn grants_from_servers_that_report_nothing_are_not_denied() {
 }
 
 #[test]
-fn a_backoff_excuses_an_expiry_only_for_half_a_lease() {
-    let held_back_until = |millis| {
+fn a_backoff_excuses_only_its_own_client_and_only_for_half_a_lease() {
+    let held_back = |client, millis| {
         let mut monitor = renewing();
-        monitor.held_back(ClientId(1).into(), Time::ZERO + Duration::from_millis(millis));
+        monitor.held_back(ClientId(client).into(), Time::ZERO + Duration::from_millis(millis));
         holds().at(10_000).expired(1, 1).owners(1, []).judge(monitor)
     };
-    assert_eq!([11_000, 5_100].map(held_back_until), [Verdict::Held, Verdict::Held]);
-    assert!(held_back_until(4_900).is_broken());
+    assert_eq!([held_back(1, 11_000), held_back(1, 5_100)], [Verdict::Held, Verdict::Held]);
+    assert!(held_back(1, 4_900).is_broken());
+    assert!(held_back(2, 11_000).is_broken());
 }
