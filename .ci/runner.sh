@@ -12,19 +12,23 @@ scratch=$(mktemp -d)
 declare -A lanes=()
 trap 'kill -- "${lanes[@]/#/-}" 2> /dev/null || true; rm -rf "$scratch"' EXIT
 
-# step COMMAND...: if PASSED names a file, a step that passes is added to it, and is not run again.
+# step COMMAND...: if PASSED names a file, a step that passes is added to it, and is not run again while `inputs` prints the same hash.
 step() {
-    local result=ok times TIMEFORMAT='%0R %0U %0S' wall user system
-    if [ -n "${PASSED:-}" ] && cut --fields 3 "$PASSED" | grep --fixed-strings --line-regexp -- "$*" > /dev/null; then
-        printf '%-20s  %.90s\n' 'ok, earlier' "$*" | tee --append "$scratch/table"
-        return
+    local result=ok times TIMEFORMAT='%0R %0U %0S' wall user system hash
+    if [ -n "${PASSED:-}" ]; then
+        hash=$(inputs "$@")
+        if cut --fields 3- "$PASSED" | grep --fixed-strings --line-regexp -- "$hash"$'\t'"$*" > /dev/null; then
+            printf '%-20s  %.90s\n' 'ok, earlier' "$*" | tee --append "$scratch/table"
+            return
+        fi
+        awk -F '\t' -v step="$*" '$4 != step' "$PASSED" > "$scratch/passed" && cp "$scratch/passed" "$PASSED"
     fi
     printf '\n== %s\n' "$*"
     times=$(mktemp --tmpdir="$scratch")
     ({ time "$@" 2>&1; } 2> "$times") || result=FAILED
     read -r wall user system < <(tail --lines 1 "$times")
     printf '%-6s %6s %6s  %.90s\n' "$result" "$wall" "$((user + system))" "$*" | tee --append "$scratch/table"
-    [ -z "${PASSED:-}" ] || [ "$result" != ok ] || printf '%s\t%s\t%s\n' "$wall" "$((user + system))" "$*" >> "$PASSED"
+    [ -z "${PASSED:-}" ] || [ "$result" != ok ] || printf '%s\t%s\t%s\t%s\n' "$wall" "$((user + system))" "$hash" "$*" >> "$PASSED"
 }
 
 # start FUNCTION: runs its steps in the background, in their own process group.

@@ -9,4 +9,3 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . target/clients/activate
 target/release/locklab-dev against-model redis --runs 500
 target/release/locklab real redis-py --jobs 4
-reports/scripts/tutorial.sh
