@@ -28,14 +28,19 @@ fn assert_nothing_lower(lock: &str) {
             let usual = search(1);
             let long = (2..=BUDGET).map(search).fold(usual.clone(), Evidence::and);
             assert_eq!(long.broken_promises, [], "{drawn:?}");
-            for (usual, long) in amounts(&usual).into_iter().zip(amounts(&long)) {
+            let fenced = long.fenced.as_ref().and_then(|it| it.harm.as_ref());
+            let harms = [long.unfenced.harm.as_ref(), fenced].map(|it| Some(&it?.run));
+            let runs = [harms[0], harms[1], long.survival.as_ref().map(|it| &it.run)];
+            for ((usual, long), run) in amounts(&usual).into_iter().zip(amounts(&long)).zip(runs) {
                 let least =
                     usual.map_or((usize::MAX, 0), |(faults, size)| (faults, size - size / 20));
                 total += usize::from(long.is_some());
-                lower.extend(
-                    long.filter(|it| *it < least)
-                        .map(|it| format!("{row:?}: {it:?}, not {usual:?}, in {drawn:?}")),
-                );
+                if let Some((long, run)) = long.filter(|it| *it < least).zip(run) {
+                    let (name, options) = (drawn.name(lock), drawn.options());
+                    let replay =
+                        format!("run {} {name} --seed {} {options}", run.scenario, run.seed);
+                    lower.push(format!("{long:?}, not {usual:?}: {replay}"));
+                }
             }
         }
     }
