@@ -289,7 +289,7 @@ fn the_table_names_the_standard_faults_that_were_not_tested() {
 fn a_column_has_its_own_seeds_beside_a_library_and_the_gate_repeats_both() {
     let project = Project::plain();
     let both = compare_beside_a_library(&project, "", 0);
-    assert_eq!(cell(&both, "ttl", Question::HolderCrashes).unfenced.words(), "safe");
+    assert_eq!(cell(&both, "ttl", Question::HolderCrashes).fenced.words(), "safe");
     let of_library = Vec::from_iter(
         both.measures
             .iter()

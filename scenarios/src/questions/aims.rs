@@ -96,6 +96,15 @@ impl Aim {
         aim.case.steps.push(Step { shape, moment, size });
         aim
     }
+
+    /// Adds the longest pause before the holder's check that is harmless by itself. A short job
+    /// meets the end of its lease only if something holds it up.
+    fn prolonged_by_pause(&self, subject: &Subject<'_>) -> Option<Self> {
+        let (calm, margin) = (&self.calm, subject.margin_ms());
+        let onset = at_grant(&self.case, calm.work_ends().saturating_sub(calm.granted + margin));
+        let harmless = calm.lease_left_ms?.saturating_sub(margin).max(1);
+        Some(self.with(Shape::new(Pause, &[Holder], &[]), onset, harmless))
+    }
 }
 
 impl Search<'_> {
@@ -154,7 +163,7 @@ impl Search<'_> {
             Question::WriteDelayed => vec![Shape::new(Delay, &[Holder], &[Storage])],
             Question::HolderPartitioned => vec![
                 Shape::new(Cut, &[Holder], &[Servers, Rivals, Storage]),
-                Shape::new(Cut, &[Holder], &[Servers, Rivals]),
+                cut_off_holder(),
                 Shape::new(Mute, &[Servers, Rivals], &[Holder]),
             ],
             Question::ServerRestarts => vec![one(Reboot, Servers), one(Restart, Servers)],
@@ -288,7 +297,6 @@ impl Search<'_> {
         match self.space.question {
             // A holder that keeps renewing outlives a wrong clock or a late write.
             Question::WriteDelayed | Question::ClockJumps | Question::ClocksDrift => {
-                let cut = Shape::new(Cut, &[Holder], &[Servers, Rivals]);
                 let last = aims
                     .iter()
                     .filter(|it| !it.is_open_ended || it.onset_ms == it.calm.granted + 1);
@@ -297,15 +305,19 @@ impl Search<'_> {
                     onset_ms: it.calm.granted + 1,
                     ..it.clone()
                 });
-                one.extend(
-                    open.map(|it| {
-                        it.with(cut.clone(), at_grant(&it.case, 1), subject.horizon_ms * 2)
-                    }),
-                );
+                one.extend(open.map(|it| {
+                    it.with(cut_off_holder(), at_grant(&it.case, 1), subject.horizon_ms * 2)
+                }));
+                if self.space.question == Question::ClocksDrift && subject.has_short_jobs() {
+                    one.extend(aims.iter().filter_map(|it| it.prolonged_by_pause(subject)));
+                }
             }
             // A short job ends before the servers have recovered.
-            Question::ServerRestarts | Question::ServerLost | Question::RegionLost
-                if subject.max_job_ms < subject.horizon_ms =>
+            Question::ServerRestarts
+            | Question::ServerLost
+            | Question::ServerLosesDisk
+            | Question::RegionLost
+                if subject.has_short_jobs() =>
             {
                 let stalled = |aim: &Aim| {
                     let harmless = aim.calm.lease_left_ms.unwrap_or(subject.horizon_ms) / 2;
@@ -324,6 +336,11 @@ impl Search<'_> {
             aims
         })
     }
+}
+
+/// The partition that stops the holder's renewals, but not its write.
+pub(super) fn cut_off_holder() -> Shape {
+    Shape::new(Cut, &[Holder], &[Servers, Rivals])
 }
 
 fn at_grant(case: &Case, after_ms: u64) -> Moment {

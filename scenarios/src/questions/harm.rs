@@ -4,7 +4,7 @@
 //! if it does harm below the best size so far, so most aims take one or two runs.
 
 use super::Question;
-use super::aims::Aim;
+use super::aims::{Aim, cut_off_holder};
 use super::case::Case;
 use super::evidence::{Companion, Harm, Limit, Worst};
 use super::search::{Goals, Search};
@@ -156,9 +156,12 @@ impl<'a> Search<'a> {
     /// Runs an aim, and then ends the job and lets a rival arrive where that run shows. Returns the
     /// run with the worst harm, and the job of the first run.
     ///
-    /// A rival that waits throughout comes up to one poll too late, which matters only if `is_exact`.
+    /// A rival that waits throughout comes up to one poll too late. That matters if `is_exact`, and
+    /// if the job is short.
     fn attempt(&mut self, aim: &Aim, size: u64, seed: u64, is_exact: bool) -> (Trial, Job) {
         let subject = self.space.subject;
+        let shortened = self.with_unnoticed_pause(aim, size, seed);
+        let aim = shortened.as_ref().unwrap_or(aim);
         let is_busy = aim.case.load.rival_job_ms > 1;
         let until = if is_busy { Until::Healed } else { Until::WritesLand };
         let mut trial = self.run(aim.sized(size, subject), seed, until);
@@ -194,14 +197,32 @@ impl<'a> Search<'a> {
             let more = self.run(trial.case.with_load(|it| it.rivals = rivals), seed, Until::Healed);
             trial = if more.harm() > trial.harm() { more } else { trial };
         }
-        if trial.harm().is_none()
-            && (is_exact || is_delayed)
+        if !trial.harm().is_some_and(Harm::loses_data)
+            && (is_exact || is_delayed || subject.has_short_jobs())
             && let Some(landed) = last_write(&trial)
         {
             let arrival = landed.saturating_sub(aim.calm.lead_ms() + 2).max(aim.calm.granted + 1);
-            trial = self.run(trial.case.with_load(|it| it.late_ms = Some(arrival)), seed, until);
+            let late = self.run(trial.case.with_load(|it| it.late_ms = Some(arrival)), seed, until);
+            trial = if late.harm() >= trial.harm() { late } else { trial };
         }
         (trial, job)
+    }
+
+    /// Ends the pause that accompanies a drift while the holder still trusts its lease. A run with a
+    /// partition in its place, and with a job that goes on, shows when the holder gives up.
+    fn with_unnoticed_pause(&self, aim: &Aim, size: u64, seed: u64) -> Option<Aim> {
+        let subject = self.space.subject;
+        let is_drift = self.space.question == Question::ClocksDrift;
+        let pause =
+            aim.case.steps.last().filter(|it| is_drift && it.shape.action == Action::Pause)?;
+        let long = subject.horizon_ms * 2;
+        let mut probe = aim.sized(size, subject).with_load(|it| it.job_ms = long);
+        *probe.steps.last_mut()? = Step { shape: cut_off_holder(), size: long, ..*pause };
+        let job = Trial::run(subject, probe, seed, Until::WritesLand).job();
+        let trusted = job.lost?.checked_sub(job.granted? + pause.moment.after_ms + 2)?;
+        let mut aim = aim.clone();
+        aim.case.steps.last_mut()?.size = pause.size.min(trusted).max(1);
+        Some(aim)
     }
 
     /// Finds the smallest size at which an aim does harm, and records it unless other faults are to blame.

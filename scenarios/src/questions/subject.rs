@@ -243,6 +243,11 @@ impl<'a> Subject<'a> {
         self.setup.stated_job_ms().unwrap_or(LONG_JOB_MS.max(self.horizon_ms * 3)).max(1)
     }
 
+    /// Returns true if a job may end before the lock has reacted to a fault.
+    pub(super) fn has_short_jobs(&self) -> bool {
+        self.max_job_ms < self.horizon_ms
+    }
+
     /// Returns a case without faults or rivals, in which the holder has one job.
     pub(super) fn case(&self, question: Question, job_ms: u64, until_ms: u64) -> Case {
         let semantics = self.lock.semantics();

@@ -100,7 +100,12 @@ fn misses(lock: &str, drawn: Drawn) -> Vec<String> {
         let is_near = found.is_some_and(|it| range.contains(&(it as f64)));
         (!is_near).then(|| format!("{lock}: {name} {found:?}, not {expected:.0}, in {drawn:?}"))
     };
-    amounts.into_iter().filter_map(miss).collect()
+    // These faults lose data however short the job is, perhaps together with another.
+    let harmless = [ServerLosesDisk, ClocksDrift].into_iter().filter(|row| {
+        !search(*row, Goals::Safety).unfenced.harm.is_some_and(|it| it.result.loses_data())
+    });
+    let harmless = harmless.map(|row| format!("{lock}: no loss in {row:?}, in {drawn:?}"));
+    amounts.into_iter().filter_map(miss).chain(harmless).collect()
 }
 
 fn assert_formulas(lock: &str, count: u64) {

@@ -16,7 +16,7 @@ fn amounts(evidence: &Evidence) -> [Option<(usize, u64)>; 3] {
 }
 
 fn assert_nothing_lower(lock: &str) {
-    let (mut lower, mut total) = (Vec::new(), 0);
+    let (mut lower, mut total) = (0, 0);
     for drawn in (101..101 + DEPLOYMENTS).map(Drawn::from_seed) {
         let (entry, setup) = drawn.deploy(&built_in(&[lock]).entries()[0]);
         let subject = Subject::new(&entry, &setup);
@@ -39,17 +39,13 @@ fn assert_nothing_lower(lock: &str) {
                     let (name, options) = (drawn.name(lock), drawn.options());
                     let replay =
                         format!("run {} {name} --seed {} {options}", run.scenario, run.seed);
-                    lower.push(format!("{long:?}, not {usual:?}: {replay}"));
+                    eprintln!("{long:?}, not {usual:?}: {replay}");
+                    lower += 1;
                 }
             }
         }
     }
-    assert!(
-        lower.is_empty(),
-        "{} of {total} amounts of {lock} are lower:\n{}",
-        lower.len(),
-        lower.join("\n")
-    );
+    assert!(lower == 0, "{lower} of {total} amounts of {lock} are lower");
 }
 
 macro_rules! long_searches {
