@@ -97,11 +97,12 @@ impl Aim {
         aim
     }
 
-    /// Adds the longest pause before the holder's check that is harmless by itself. A short job
+    /// Adds the longest pause that is harmless by itself, where the lease is oldest. A short job
     /// meets the end of its lease only if something holds it up.
     fn prolonged_by_pause(&self, subject: &Subject<'_>) -> Option<Self> {
         let (calm, margin) = (&self.calm, subject.margin_ms());
-        let onset = at_grant(&self.case, calm.work_ends().saturating_sub(calm.granted + margin));
+        let oldest = *calm.oldest_leases(subject.lock.semantics().renews).first()?;
+        let onset = at_grant(&self.case, oldest.saturating_sub(calm.granted + margin));
         let harmless = calm.lease_left_ms?.saturating_sub(margin).max(1);
         Some(self.with(Shape::new(Pause, &[Holder], &[]), onset, harmless))
     }

@@ -160,8 +160,7 @@ impl<'a> Search<'a> {
     /// if the job is short.
     fn attempt(&mut self, aim: &Aim, size: u64, seed: u64, is_exact: bool) -> (Trial, Job) {
         let subject = self.space.subject;
-        let shortened = self.with_unnoticed_pause(aim, size, seed);
-        let aim = shortened.as_ref().unwrap_or(aim);
+        let aim = &self.with_unnoticed_pause(aim, size, seed);
         let is_busy = aim.case.load.rival_job_ms > 1;
         let until = if is_busy { Until::Healed } else { Until::WritesLand };
         let mut trial = self.run(aim.sized(size, subject), seed, until);
@@ -210,19 +209,21 @@ impl<'a> Search<'a> {
 
     /// Ends the pause that accompanies a drift while the holder still trusts its lease. A run with a
     /// partition in its place, and with a job that goes on, shows when the holder gives up.
-    fn with_unnoticed_pause(&self, aim: &Aim, size: u64, seed: u64) -> Option<Aim> {
-        let subject = self.space.subject;
-        let is_drift = self.space.question == Question::ClocksDrift;
-        let pause =
-            aim.case.steps.last().filter(|it| is_drift && it.shape.action == Action::Pause)?;
-        let long = subject.horizon_ms * 2;
-        let mut probe = aim.sized(size, subject).with_load(|it| it.job_ms = long);
-        *probe.steps.last_mut()? = Step { shape: cut_off_holder(), size: long, ..*pause };
-        let job = Trial::run(subject, probe, seed, Until::WritesLand).job();
-        let trusted = job.lost?.checked_sub(job.granted? + pause.moment.after_ms + 2)?;
-        let mut aim = aim.clone();
-        aim.case.steps.last_mut()?.size = pause.size.min(trusted).max(1);
-        Some(aim)
+    pub(super) fn with_unnoticed_pause(&self, aim: &Aim, size: u64, seed: u64) -> Aim {
+        let (subject, mut aim) = (self.space.subject, aim.clone());
+        if self.space.question == Question::ClocksDrift
+            && let Some(index) =
+                aim.case.steps.iter().position(|it| it.shape.action == Action::Pause)
+        {
+            let long = subject.horizon_ms * 2;
+            let mut probe = aim.sized(size, subject).with_load(|it| it.job_ms = long);
+            let pause = &mut aim.case.steps[index];
+            probe.steps[index] = Step { shape: cut_off_holder(), size: long, ..*pause };
+            let job = Trial::run(subject, probe, seed, Until::WritesLand).job();
+            let trusted = job.lost.zip(job.granted).map_or(0, |(lost, granted)| lost - granted);
+            pause.size = pause.size.min(trusted.saturating_sub(pause.moment.after_ms + 2)).max(1);
+        }
+        aim
     }
 
     /// Finds the smallest size at which an aim does harm, and records it unless other faults are to blame.

@@ -13,6 +13,7 @@ use super::step::Action::{Cut, Reboot, Vanish, Wipe};
 use super::step::Group::{Holder, Server, Servers};
 use super::step::{Group, Moment, Shape, Step};
 use super::timeline::Timeline;
+use locklab_contract::id::ServerId;
 use std::sync::Arc;
 
 /// The number of messages before a grant at which a fault is aimed. Earlier ones carry no decision.
@@ -20,6 +21,9 @@ const RELAYS: usize = 2;
 
 /// Half of the time by which a partition outlasts the grant. Each attempt that it fails may use up a token.
 const MAX_DELAY_MS: u64 = 250;
+
+/// The number of seeds with which a message may be found in flight at a whole millisecond.
+const PHASES: u64 = 8;
 
 /// The number of seeds with which an election is repeated.
 const ELECTIONS: u64 = 16;
@@ -31,11 +35,29 @@ impl Search<'_> {
             return Vec::new();
         };
         let shape = Shape { peers: vec![Servers], ..shape.clone() };
-        let instants = calm.relays(*server).into_iter().take(RELAYS);
-        instants
-            .filter(|_| self.space.can_inject(&shape))
-            .map(|it| self.aim(calm, &shape, it))
-            .collect()
+        let relays = calm.relays(*server).len().min(RELAYS);
+        let aim = |nth| {
+            let (calm, onset_ms) = self.in_flight(calm, *server, nth)?;
+            Some(self.aim(&calm, &shape, onset_ms))
+        };
+        (0..relays).filter(|_| self.space.can_inject(&shape)).filter_map(aim).collect()
+    }
+
+    /// Returns a timeline, and the last moment in it at which a server's `nth` relay is in flight.
+    /// Faults begin at whole milliseconds, so a faster message may need the timing of another seed.
+    fn in_flight(
+        &self,
+        calm: &Arc<Timeline>,
+        server: ServerId,
+        nth: usize,
+    ) -> Option<(Arc<Timeline>, u64)> {
+        let subject = self.space.subject;
+        let seeds = (calm.seed + 1..calm.seed + PHASES).filter(|_| !subject.lock.host().is_slow());
+        let others = seeds.filter_map(|it| subject.calm(it, calm.case.is_on_connections, false));
+        [Arc::clone(calm)].into_iter().chain(others).find_map(|timeline| {
+            let relay = *timeline.relays(server).get(nth)?;
+            (relay.sent < relay.delivered).then_some((timeline, relay.delivered))
+        })
     }
 
     /// Returns the aims with one partition, and those with two.
@@ -60,7 +82,7 @@ impl Search<'_> {
             let others =
                 Vec::from_iter(others.iter().map(|it| if *it == leader { key } else { *it }));
             let victims = if action == Wipe { vec![others[0], leader] } else { vec![leader] };
-            let relays = timeline.relays(origin).into_iter().take(RELAYS);
+            let relays = timeline.relays(origin).into_iter().take(RELAYS).map(|it| it.delivered);
             for onset_ms in [timeline.granted + 1].into_iter().chain(relays) {
                 for victim in &victims {
                     let alone = self.aim(&timeline, &Shape::new(action, &[*victim], &[]), onset_ms);

@@ -61,6 +61,7 @@ impl Search<'_> {
                 job_comes_last: false,
             };
             let aim = Aim { onset_ms: aim.case.until_ms.map_or(0, |_| calm.work_ends()), ..aim };
+            let aim = self.with_unnoticed_pause(&aim, size, seed);
             let until = if aim.case.until_ms.is_some() { Until::WritesLand } else { Until::End };
             let trial = self.run(aim.sized(size, self.space.subject), seed, until);
             if trial.harm().is_some() && trial.is_affected() && self.task.goals != Goals::Promises {

@@ -288,14 +288,14 @@ impl Timeline {
         instants
     }
 
-    /// Returns the last moments at which a fault stops a message with which this server carries the
-    /// grant to the others, latest first.
-    pub(super) fn relays(&self, from: ServerId) -> Vec<u64> {
+    /// Returns the messages with which this server carries the grant to the others, latest first.
+    /// Of those that it sends together, only the fastest is included.
+    pub(super) fn relays(&self, from: ServerId) -> Vec<Message> {
         let is_relay = |it: &&Message| it.from == from.into() && matches!(it.to, NodeId::Server(_));
         let mut relays = Vec::from_iter(self.messages.iter().filter(is_relay));
         relays.sort_by_key(|it| (it.sent, it.delivered));
         relays.dedup_by_key(|it| it.sent);
-        relays.into_iter().rev().map(|it| it.delivered).collect()
+        relays.into_iter().rev().copied().collect()
     }
 
     /// `refreshes` has each time at which the holder's lease began again, with its length.
