@@ -15,37 +15,41 @@ fn amounts(evidence: &Evidence) -> [Option<(usize, u64)>; 3] {
     [harm(&evidence.unfenced), evidence.fenced.as_ref().and_then(harm), survival]
 }
 
-fn assert_nothing_lower(lock: &str) {
-    let (mut lower, mut total) = (0, 0);
-    for drawn in (101..101 + DEPLOYMENTS).map(Drawn::from_seed) {
-        let (entry, setup) = drawn.deploy(&built_in(&[lock]).entries()[0]);
-        let subject = Subject::new(&entry, &setup);
-        for row in Question::ALL {
-            let search = |seed| {
-                subject
-                    .search(row, Task { seed, effort: Task::EFFORT, goals: Goals::All }, &|| true)
-            };
-            let usual = search(1);
-            let long = (2..=BUDGET).map(search).fold(usual.clone(), Evidence::and);
-            assert_eq!(long.broken_promises, [], "{drawn:?}");
-            let fenced = long.fenced.as_ref().and_then(|it| it.harm.as_ref());
-            let harms = [long.unfenced.harm.as_ref(), fenced].map(|it| Some(&it?.run));
-            let runs = [harms[0], harms[1], long.survival.as_ref().map(|it| &it.run)];
-            for ((usual, long), run) in amounts(&usual).into_iter().zip(amounts(&long)).zip(runs) {
-                let least =
-                    usual.map_or((usize::MAX, 0), |(faults, size)| (faults, size - size / 20));
-                total += usize::from(long.is_some());
-                if let Some((long, run)) = long.filter(|it| *it < least).zip(run) {
-                    let (name, options) = (drawn.name(lock), drawn.options());
-                    let replay =
-                        format!("run {} {name} --seed {} {options}", run.scenario, run.seed);
-                    eprintln!("{long:?}, not {usual:?}: {replay}");
-                    lower += 1;
-                }
+/// Prints the run of each amount that the long search lowers, and returns their number.
+fn count_lower(lock: &str, drawn: Drawn) -> usize {
+    let (entry, setup) = drawn.deploy(&built_in(&[lock]).entries()[0]);
+    let subject = Subject::new(&entry, &setup);
+    let mut lower = 0;
+    for row in Question::ALL {
+        let search = |seed| {
+            subject.search(row, Task { seed, effort: Task::EFFORT, goals: Goals::All }, &|| true)
+        };
+        let usual = search(1);
+        let long = (2..=BUDGET).map(search).fold(usual.clone(), Evidence::and);
+        assert_eq!(long.broken_promises, [], "{drawn:?}");
+        let fenced = long.fenced.as_ref().and_then(|it| it.harm.as_ref());
+        let harms = [long.unfenced.harm.as_ref(), fenced].map(|it| Some(&it?.run));
+        let runs = [harms[0], harms[1], long.survival.as_ref().map(|it| &it.run)];
+        for ((usual, long), run) in amounts(&usual).into_iter().zip(amounts(&long)).zip(runs) {
+            let least = usual.map_or((usize::MAX, 0), |(faults, size)| (faults, size - size / 20));
+            if let Some((long, run)) = long.filter(|it| *it < least).zip(run) {
+                let (name, options) = (drawn.name(lock), drawn.options());
+                let replay = format!("run {} {name} --seed {} {options}", run.scenario, run.seed);
+                eprintln!("{long:?}, not {usual:?}: {replay}");
+                lower += 1;
             }
         }
     }
-    assert!(lower == 0, "{lower} of {total} amounts of {lock} are lower");
+    lower
+}
+
+fn assert_nothing_lower(lock: &str) {
+    let lower: usize = std::thread::scope(|scope| {
+        let start = |seed| scope.spawn(move || count_lower(lock, Drawn::from_seed(seed)));
+        let searches = Vec::from_iter((101..101 + DEPLOYMENTS).map(start));
+        searches.into_iter().map(|it| it.join().expect("no promise is violated")).sum()
+    });
+    assert!(lower == 0, "{lower} amounts of {lock} are lower");
 }
 
 macro_rules! long_searches {
