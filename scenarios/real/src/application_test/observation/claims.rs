@@ -188,6 +188,11 @@ impl Norm {
         Self { routines: routines::Routines::learn(operations, end, roles, &norm), ..norm }
     }
 
+    /// Work that has kept its pace until all workers exited does not recur.
+    pub(crate) fn forget_recurring_work(&mut self) {
+        self.routines.forget_work();
+    }
+
     pub(crate) fn signs(&self, scene: &Scene<'_>) -> Vec<Sign> {
         let mut all = sessions::signs(scene.operations, |it| self.focus.covers(it));
         all.extend(self.keys.signs(scene));

@@ -295,7 +295,10 @@ impl Survey {
         let roles = Vec::from_iter(
             application.workers[..application.initial_workers].iter().map(|it| it.1),
         );
-        let norm = Norm::learn(history.operations(), history.end, &roles, &vocabulary, &focus);
+        let mut norm = Norm::learn(history.operations(), history.end, &roles, &vocabulary, &focus);
+        if has_ended {
+            norm.forget_recurring_work();
+        }
         Self {
             norm: Arc::new(norm),
             history,

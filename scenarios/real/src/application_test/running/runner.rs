@@ -154,9 +154,12 @@ impl<'a> Runner<'a> {
         };
         let Some(name) = history.verdicts.keys().find(is_stall).cloned() else { return Ok(()) };
         let mode = Mode::Seek(history.end, history.end, &|_| false);
-        let usual = self.simulate(&case.with_faults(Vec::new()), mode)?.signs;
-        let has_ended =
-            |subject| usual.iter().any(|it| it.kind == Kind::Stall && it.subject == subject);
+        let usual = self.simulate(&case.with_faults(Vec::new()), mode)?;
+        // A run ends early, and so without a sign, if all its workers have exited.
+        let has_ended = |subject| {
+            !usual.has_work_left
+                || usual.signs.iter().any(|it| it.kind == Kind::Stall && it.subject == subject)
+        };
         history.signs.retain(|it| it.kind != Kind::Stall || !has_ended(it.subject.clone()));
         let verdict = match history.signs.iter().find(|it| it.kind == Kind::Stall) {
             Some(sign) => Verdict::Violated(describe(

@@ -116,6 +116,10 @@ impl Routines {
         self.work.values().map(|it| &*it.name)
     }
 
+    pub(super) fn forget_work(&mut self) {
+        self.work.clear();
+    }
+
     pub(super) fn signs(&self, scene: &Scene<'_>, norm: &Norm) -> Vec<Sign> {
         let mut all = self.silences(scene, &norm.vocabulary);
         for (kind, Work { interval, name, worker }) in &self.work {
