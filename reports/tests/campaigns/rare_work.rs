@@ -19,7 +19,7 @@ fn project(period: u32, job: &str) -> Project {
     project
 }
 
-const TEST: &str = "test shop --jobs 1 --time 10m --runs 36 --first";
+const TEST: &str = "test shop --jobs 1 --time 10m --runs 40 --first";
 
 #[test]
 fn an_hourly_job_is_tested_although_the_check_reads_a_heartbeat() {
@@ -48,7 +48,7 @@ fn a_second_rare_job_is_tested_too() {
         )
     };
     let retries = jobs("until bash http.sh POST /charge; do :; done");
-    let test = TEST.replace("--runs 36", "--runs 45");
+    let test = TEST.replace("--runs 40", "--runs 45");
     project(720, &retries).expect(&test, 1, &["2 charges, after a connection reset"]);
 }
 
@@ -104,7 +104,7 @@ fn a_wait_for_restarted_timers_that_is_too_costly_makes_the_test_inconclusive() 
         printf 'GET /poll HTTP/1.0\r\n\r\n' >&3; read -r <&3; done; sleep 60";
     let script = project.read("shop/worker.sh").replace("sleep 60", flood);
     project.write("shop/worker.sh", &script);
-    let test = TEST.replace("--runs 36", "--runs 6 --faults crash");
+    let test = TEST.replace("--runs 40", "--runs 6 --faults crash");
     project.expect(&test, 3, &["minutes may have been missed"]);
 }
 

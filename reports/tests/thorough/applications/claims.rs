@@ -106,6 +106,28 @@ fn work_that_a_dead_holder_blocks_is_a_finding_without_any_invariant() {
 }
 
 #[test]
+fn work_that_ends_when_all_workers_exit_has_not_stalled() {
+    let test = |seconds: u32, runs: u32| {
+        let job = format!("nap {seconds}; post charge/${{HOSTNAME#*-}}$job");
+        let keys = format!("invariant = [{{ name = 'one charge', {} }}]", CHARGED_ONCE.1);
+        let project = workers(&keys, &format!("for job in {{11..24}}; do {job}; done"));
+        project.write("shop/app.toml", &(project.read("shop/app.toml") + "\nrestart = 'never'"));
+        project.expect(
+            &format!("test shop --jobs 1 --time 10m --faults pause --runs {runs}"),
+            0,
+            &[],
+        );
+    };
+    if is_installed("redis") {
+        test(1, 10);
+        // This work outlasts the first run without faults.
+        if std::env::var_os("LOCKLAB_FULL").is_some() {
+            test(10, 100);
+        }
+    }
+}
+
+#[test]
 fn an_abandoned_job_is_a_warning_unless_delivery_is_at_least_once() {
     let project = |keys: &str| {
         let script = "while r RPOPLPUSH jobs active; job=$reply; [ $job != '$-1' ]; do
