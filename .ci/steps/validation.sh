@@ -18,10 +18,10 @@ status=0
 "$locklab-dev" validate redis-py --dir "$scratch/live" --recorded --set persist=always > /dev/null || status=$?
 [ "$status" = 1 ] || { echo "a wrong profile did not fail the suite" >&2 && exit 1; }
 
-# The stored limits are those of the real library, and a known violation still occurs.
+# The search finds the limits of the real library, and a known violation still occurs.
 "$locklab-dev" validate redis-py --limits --dir "$scratch/limits" --quiet > "$scratch/limits.txt"
 grep -q 'pause: .* pauses for 9' "$scratch/limits.txt"
-grep -q 'partition: no violation found' "$scratch/limits.txt"
+grep -q 'partition: .* cut off from the servers and the storage for 8' "$scratch/limits.txt"
 "$locklab" run redis-py-late-grant --adapter redis-py --option defaults=true --option plain=true --seed 2 > "$scratch/known.txt"
 grep -q 'mutual-exclusion violated' "$scratch/known.txt"
 
