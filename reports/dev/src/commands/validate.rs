@@ -148,13 +148,14 @@ impl Validate {
             let count = cases.len() as u64;
             let (skipped, count) = self.shard.map_or((0, count), |shard| shard.share(0, count));
             let cases = cases.iter().skip(skipped as usize).take(count as usize);
-            let runs = cases.flat_map(|case| (1..=self.seeds).map(move |seed| (case, seed)));
+            // With an odd seed, a library's connections back off, as those of a profile do.
+            let seeds = || (1..).step_by(2).take(self.seeds as usize);
+            let runs = cases.flat_map(|case| seeds().map(move |seed| (case, seed)));
             let runs: Vec<_> = runs.filter(|(it, seed)| !store.has(&it.key(pair), *seed)).collect();
             if runs.is_empty() || runs_are_stopped() {
                 continue;
             }
-            // A profile has no TCP, so both sides get faults of the same length.
-            let library = match library::Library::open(pair, false) {
+            let library = match library::Library::open(pair) {
                 Ok(library) => library,
                 Err(why) => {
                     output::tell(&format!("skipped: {}: {why}", pair.product));

@@ -46,8 +46,6 @@ pub struct VirtualLibrary {
     pub(super) confirmed: Mutex<BTreeSet<u64>>,
     /// Whether a failing run is repeated to check that it is deterministic.
     pub(super) repeats_failures: bool,
-    /// Whether some seeds leave TCP to its backoff after a link fault.
-    pub(super) has_backoff: bool,
     pub(crate) abilities: AdapterDescription,
     pub(crate) features: Features,
     pub(super) declaration: Declaration,
@@ -176,7 +174,6 @@ impl VirtualLibrary {
             lock: RealLock { name, servers, semantics, promises: Vec::new() },
             confirmed: Mutex::default(),
             repeats_failures: true,
-            has_backoff: true,
             declaration: Declaration {
                 durable: layout.recipe.is_durable(),
                 ..features.declaration(&abilities)
@@ -213,13 +210,6 @@ impl VirtualLibrary {
     #[must_use]
     pub fn without_repetition(self) -> Self {
         Self { repeats_failures: false, ..self }
-    }
-
-    /// Makes TCP retransmit as soon as a link fault ends, with every seed. A fault then lasts as
-    /// long as it does for a built-in lock.
-    #[must_use]
-    pub fn without_backoff(self) -> Self {
-        Self { has_backoff: false, ..self }
     }
 
     /// Returns the names and versions of the library and of the server that its clients use.

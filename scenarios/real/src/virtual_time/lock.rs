@@ -133,7 +133,7 @@ impl LibraryLock {
     fn schedule(&self, scenario: &Scenario, seed: u64) -> Schedule {
         let affects_links = |fault: &Fault| matches!(fault.kind.does(), FaultAction::ToLinks(..));
         let mut schedule = schedule_of(seed);
-        if self.library.has_backoff && seed % 2 == 1 && scenario.faults.iter().any(affects_links) {
+        if seed % 2 == 1 && scenario.faults.iter().any(affects_links) {
             schedule.draws.insert(BACKOFF_KEY, 1);
         }
         schedule

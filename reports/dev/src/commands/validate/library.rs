@@ -20,8 +20,7 @@ pub(super) struct Library {
 }
 
 impl Library {
-    /// Without `has_backoff`, TCP retransmits as soon as a fault ends.
-    pub(super) fn open(pair: &Pair, has_backoff: bool) -> Result<Self, Box<dyn Error>> {
+    pub(super) fn open(pair: &Pair) -> Result<Self, Box<dyn Error>> {
         VirtualLibrary::check_platform()?;
         let mut adapter = real::adapter(&pair.adapter)?;
         let recipe = real::recipe(&pair.server)?;
@@ -31,7 +30,6 @@ impl Library {
         let warn = |problem: &str| output::tell(&format!("warning: {problem}"));
         let opened = VirtualLibrary::open(site, adapter, recipe, warn)?;
         let opened = opened.without_repetition();
-        let opened = if has_backoff { opened } else { opened.without_backoff() };
         let (library, server) = opened.versions();
         Ok(Self { registry: opened.add_to(Registry::empty()), library, server, servers })
     }

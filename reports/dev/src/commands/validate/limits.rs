@@ -43,7 +43,7 @@ pub(super) fn measure(
         if all.get(&key).is_none_or(|known| u128::from(known.lease_ms) != pair.lease.as_millis()) {
             let progress = |step: &str| note(quiet, &format!("{product}: {}", visible(step)));
             progress("starting");
-            let library = Library::open(pair, true).map_err(|why| why.to_string());
+            let library = Library::open(pair).map_err(|why| why.to_string());
             match library.and_then(|library| library.measure(pair, progress).map_err(|why| why.0)) {
                 _ if runs_are_stopped() => {
                     output::tell("interrupted; the same command continues with this product");
