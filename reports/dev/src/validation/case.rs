@@ -24,6 +24,19 @@ impl TimedFault {
             Self(_, _, size) => size,
         }
     }
+
+    /// Returns the time by which the fault holds no message back. A delayed message, or the next
+    /// retransmission, comes up to the fault's size after its end. An earlier heal would speed up the
+    /// profile's connections, but not the library's.
+    fn over_at(self) -> u32 {
+        use FaultClass::*;
+        let Self(class, at, size) = self;
+        let is_on_links = matches!(
+            class,
+            HolderCut | ReplyCut | WaiterCut | RequestDelay | ReplyDelay | WaiterReplyDelay
+        );
+        at + self.active_for() + if is_on_links { size } else { 0 }
+    }
 }
 
 /// How far an acquire has got when it is interrupted, on a network with a delay of 5 ms.
@@ -91,7 +104,7 @@ impl Case {
         let Self { name, clients, job, other_jobs, .. } = self;
         let (sections, start, think) =
             if self.acquire.is_some() { (2, *job, job + 10) } else { (1, 0, 17) };
-        let last_fault = self.faults.iter().map(|fault| fault.1 + fault.active_for()).max();
+        let last_fault = self.faults.iter().map(|fault| fault.over_at()).max();
         // An aborted job is run again. A stale lock must expire before that, and the others follow.
         let bound = job + 150 + 2 * other_jobs * (clients - 1);
         let fencing = if self.fenced { "reads-and-writes" } else { "none" };
