@@ -45,6 +45,31 @@ fn a_product_backs_off_for_longer_than_the_partition_unless_it_reconnects() {
     assert_eq!(overlaps(text), [0, 0, 0]);
 }
 
+/// The waiter's connections back off until after the job, which has outlived its lease.
+#[test]
+fn a_redlock_client_that_replaces_its_connections_returns_before_the_backoff_ends() {
+    let text = "clients = 2
+        heal_at = '40s'
+        workload.think = '1s'
+        client.1 = { think = '100ms', hold = '24s', sections = 1 }
+        fault = [{ when = '3s', cut = { from = 'client 2', to = 'servers', for = '13500ms' } }]";
+    for lock in ["redsync", "pottery"] {
+        assert_eq!(violations(lock, Guarantee::MutualExclusion, text), [10; 3], "{lock}");
+    }
+    assert_eq!(violations("node-redlock", Guarantee::MutualExclusion, text), [0, 0, 10]);
+}
+
+/// The waiter's denial arrives after 11 s. Replies to its resent requests would take until 20 s.
+#[test]
+fn a_resent_request_does_not_hold_up_its_connection() {
+    let text = "clients = 2
+        heal_at = '40s'
+        workload.think = '2s'
+        client.1 = { think = '100ms', hold = '15s', sections = 1 }
+        fault = [{ when = '1s', delay = { from = 'servers', to = 'client 2', by = '9s', for = '9900ms' } }]";
+    assert_eq!(violations("ioredis", Guarantee::MutualExclusion, text)[..2], [10, 10]);
+}
+
 #[test]
 fn a_bound_on_delays_excludes_a_partition_only_on_connections() {
     let is_promised = |transport| {

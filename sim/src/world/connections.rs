@@ -91,10 +91,23 @@ impl World {
     /// `None` if the network drops it.
     #[inline]
     pub(super) fn enqueue(&mut self, id: EndId, body: MessageHandle, delay: Option<Duration>) {
+        if self.imitates_sockets && self.is_resent(id, &body) {
+            return self.system.discard_message(body);
+        }
         let fate = self.transmit(id, Payload::Message(body), delay);
         if self.observer.traces_sending(self.now, fate) {
             self.trace_enqueued(id, fate);
         }
+    }
+
+    /// Returns true if a node resends, in place of TCP, what its connection has yet to deliver. A real
+    /// client sends no such copy, and a delayed one would hold up the messages behind it.
+    fn is_resent(&self, id: EndId, body: &MessageHandle) -> bool {
+        let is_equal = |segment: &Segment| match &segment.payload {
+            Payload::Message(earlier) => self.system.are_equal(earlier, body),
+            Payload::Close | Payload::Reset => false,
+        };
+        self.connections[id].outbox.iter().any(is_equal) && self.system.ordering(body).is_some()
     }
 
     #[cold]

@@ -220,7 +220,8 @@ pub trait Protocol: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static {
     }
 
     /// Returns a number for datagrams that cannot overtake each other, or `None` if this one travels
-    /// independently. A client that resends a request in place of TCP returns its hash.
+    /// independently. A client that resends a request in place of TCP returns its hash. A connection
+    /// discards such a message if it is still carrying an equal one.
     fn ordering(&self, _: &Self::Message) -> Option<u64> {
         None
     }

@@ -115,6 +115,9 @@ pub trait AnySystem: ServerView {
         None
     }
 
+    /// Returns true if two messages are equal.
+    fn are_equal(&self, one: &MessageHandle, other: &MessageHandle) -> bool;
+
     /// Returns a second copy of a message.
     fn duplicate(&mut self, message: &MessageHandle) -> MessageHandle;
 
@@ -384,6 +387,10 @@ impl<P: Protocol> AnySystem for TypedSystem<P> {
         let Packet::Lock(request) = self.messages.get(request.index) else { return None };
         let refusal = self.config.protocol.refusal(request)?;
         Some(keep(&mut self.messages, Packet::Lock(refusal)))
+    }
+
+    fn are_equal(&self, one: &MessageHandle, other: &MessageHandle) -> bool {
+        self.messages.get(one.index) == self.messages.get(other.index)
     }
 
     fn duplicate(&mut self, message: &MessageHandle) -> MessageHandle {

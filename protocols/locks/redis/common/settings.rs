@@ -96,6 +96,10 @@ pub struct RedisSettings {
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "clients"))]
     pub renewal_timeout: Option<Duration>,
+    /// The client's clock that measures the interval before a renewal. A wall clock that is set back
+    /// postpones the renewal. Has an effect only with `renewal_timeout`.
+    #[schemars(extend("read_by" = "clients"))]
+    pub renewal_clock: Clock,
     /// Whether a client deletes the key of an acquire that timed out. If false, a grant whose reply
     /// was lost blocks every client until the key expires. In Redlock, this applies to an attempt
     /// that outlasts its validity.
@@ -168,6 +172,7 @@ impl Default for RedisSettings {
             never_expires: false,
             reply_timeout: None,
             renewal_timeout: None,
+            renewal_clock: Clock::Monotonic,
             deletes_orphans: true,
             counts_holds: false,
             refused_timeout: Duration::from_secs(5),
@@ -233,7 +238,7 @@ impl RedisSettings {
 
     /// Returns true if renewals follow the schedule that the promises about them assume.
     pub(crate) fn renews_by_default(&self) -> bool {
-        self.renew_percent.is_none() && self.retries_renewal
+        self.renew_percent.is_none() && self.retries_renewal && self.renewal_clock != Clock::Wall
     }
 
     /// Returns true if a client also renews as soon as the server is reachable again.
@@ -244,6 +249,13 @@ impl RedisSettings {
     /// Returns true if `reply_timeout` has not passed for a request that was sent `copies` times.
     pub(crate) fn awaits_reply(&self, copies: u32) -> bool {
         self.reply_timeout.is_some_and(|timeout| self.request_timeout * copies < timeout)
+    }
+
+    /// Returns true if a multiple of `timeout` has passed since the last of `copies` was sent.
+    pub(crate) fn has_just_passed(&self, timeout: Duration, copies: u32) -> bool {
+        let timeouts =
+            |copies: u32| (self.request_timeout * copies).as_nanos() / timeout.as_nanos();
+        timeouts(copies) > timeouts(copies.saturating_sub(1))
     }
 
     /// Returns the time after which a release fails, given whether its connection has failed.
@@ -289,6 +301,7 @@ impl RedisSettings {
             Self { retries_renewal: false, .. } => "retries_renewal",
             Self { renew_percent: Some(_), .. } => "renew_percent",
             Self { renewal_timeout: Some(_), .. } => "renewal_timeout",
+            Self { renewal_clock: Clock::Wall, .. } => "renewal_clock",
             _ => return Ok(()),
         };
         Err(InvalidSetting::new(key, "has no effect unless `renews` is true"))

@@ -358,6 +358,9 @@ impl RedlockClient {
             return;
         };
         let current = ballot.serial == serial;
+        if current && matches!(timer, RedlockTimer::Answers(..)) && ballot.stage != Stage::Held {
+            self.close_silent_connections(&ballot, fx);
+        }
         let awaits_votes = ballot.stage == Stage::Asking
             && self.is_open(&ballot)
             && self.settings.awaits_reply(ballot.repeats + 1);

@@ -106,6 +106,11 @@ pub struct Redlock {
     /// Whether a client has a single connection to each server, on which a delayed message holds up
     /// all later ones. Has an effect only with `reply_timeout`.
     pub single_connection: bool,
+    /// How long a client waits for a reply before it replaces its connection to that server. The new
+    /// one does not wait for TCP's backoff. Has an effect only with `reply_timeout`.
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "clients"))]
+    pub socket_timeout: Option<Duration>,
     /// How long before its validity ends a renewing client extends the lock. It applies unless
     /// `renew_percent` is set.
     #[serde(with = "optional_duration")]
@@ -140,6 +145,7 @@ impl Default for Redlock {
             retry_delay: None,
             keeps_votes: false,
             single_connection: false,
+            socket_timeout: None,
             extension_threshold: None,
             reports_failed_release: true,
             reconnects_lazily: false,
@@ -245,7 +251,7 @@ impl Family for Locks {
     }
 
     fn unused(_: &Redlock) -> Vec<&'static str> {
-        let renewal = ["retries_renewal", "renewal_timeout", "reentrant"];
+        let renewal = ["retries_renewal", "renewal_timeout", "renewal_clock", "reentrant"];
         [&renewal[..], &["token", "never_expires", "counts_holds", "error_backoff"]].concat()
     }
 

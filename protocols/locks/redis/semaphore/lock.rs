@@ -95,7 +95,7 @@ impl Family for Locks {
         let server = ["persist", "lock_delay", "expiry", "token", "never_expires"];
         let client = ["reports_loss", "renew_percent", "retries_renewal", "retry_every"];
         let driver = ["deletes_orphans", "renewal_timeout", "refused_timeout", "error_backoff"];
-        [&server[..], &client, &driver, &["counts_holds", "reentrant"]].concat()
+        [&server[..], &client, &driver, &["renewal_clock", "counts_holds", "reentrant"]].concat()
     }
 
     fn settled(protocol: Semaphore) -> Result<Semaphore, InvalidSetting> {

@@ -115,10 +115,8 @@ impl PlainClient {
     /// Closes the connection if another `reply_timeout` has just passed for a command that was sent
     /// `copies` times. A driver retries on a new connection, which has not backed off.
     pub(super) fn reconnect_if_overdue(&self, copies: u32, fx: &mut Fx) {
-        let RedisSettings { reply_timeout, request_timeout, .. } = self.settings;
-        let Some(timeout) = reply_timeout else { return };
-        let timeouts = |copies: u32| (request_timeout * copies).as_nanos() / timeout.as_nanos();
-        if timeouts(copies) > timeouts(copies.saturating_sub(1)) {
+        let settings = &self.settings;
+        if settings.reply_timeout.is_some_and(|it| settings.has_just_passed(it, copies)) {
             fx.close(self.server, 0);
         }
     }

@@ -132,7 +132,7 @@ impl Family for Locks {
     }
 
     fn unused(protocol: &Ttl) -> Vec<&'static str> {
-        let renewal = ["renew_percent", "renewal_timeout", "retries_renewal"];
+        let renewal = ["renew_percent", "renewal_timeout", "renewal_clock", "retries_renewal"];
         let deadline = ["reports_loss", "never_expires"];
         match protocol.policy {
             Policy::Naive => [

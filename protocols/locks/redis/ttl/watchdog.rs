@@ -271,7 +271,8 @@ impl WatchdogClient {
     fn restart_interval(&self, lock: LockId, serial: u32, fx: &mut Fx) {
         let settings = &self.plain.settings;
         if settings.renewal_timeout.is_some() {
-            fx.arm(RedisClientTimer::Renew(lock, serial), Clock::Monotonic, settings.renew_every());
+            let timer = RedisClientTimer::Renew(lock, serial);
+            fx.arm(timer, settings.renewal_clock, settings.renew_every());
         }
     }
 

@@ -62,6 +62,21 @@ impl RedlockClient {
         fx.arm(timer, Clock::Monotonic, self.settings.request_timeout);
     }
 
+    /// Closes each connection on which another timeout has just passed without a reply. For one that
+    /// is being reopened, that is `refused_timeout`.
+    pub(super) fn close_silent_connections(&self, ballot: &Ballot, fx: &mut Fx) {
+        let Some(usual) = self.settings.reply_timeout.and(self.library.socket_timeout) else {
+            return;
+        };
+        for server in (0..self.servers).map(ServerId::at).filter(|id| !ballot.has_vote(*id)) {
+            let is_reopened = ballot.disconnected.contains(server);
+            let timeout = if is_reopened { self.settings.refused_timeout } else { usual };
+            if self.settings.has_just_passed(timeout, ballot.repeats + 1) {
+                fx.close(server, 0);
+            }
+        }
+    }
+
     /// Returns true if the client waits for all votes, and one can still arrive.
     pub(super) fn lacks_a_vote(&self, ballot: &Ballot) -> bool {
         self.library.awaits_all_votes && self.pending_servers(ballot) > 0
