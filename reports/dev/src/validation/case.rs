@@ -25,17 +25,15 @@ impl TimedFault {
         }
     }
 
-    /// Returns the time by which the fault holds no message back. A delayed message, or the next
-    /// retransmission, comes up to the fault's size after its end. An earlier heal would speed up the
-    /// profile's connections, but not the library's.
-    fn over_at(self) -> u32 {
+    /// Returns how long after its end the fault can hold a message back, by a delay or a backoff.
+    fn aftermath(self) -> u32 {
         use FaultClass::*;
-        let Self(class, at, size) = self;
+        let Self(class, _, size) = self;
         let is_on_links = matches!(
             class,
             HolderCut | ReplyCut | WaiterCut | RequestDelay | ReplyDelay | WaiterReplyDelay
         );
-        at + self.active_for() + if is_on_links { size } else { 0 }
+        if is_on_links { size } else { 0 }
     }
 }
 
@@ -63,6 +61,9 @@ pub struct Case {
     /// Set if the faults are timed from this stage of an acquire instead of from the first grant.
     pub(super) acquire: Option<Stage>,
     pub(super) faults: Vec<TimedFault>,
+    /// Whether the heal waits for the messages that a fault holds back. Otherwise it speeds up the
+    /// profile's connections, but not the library's. Runs that Locklab 0.2 recorded did not wait.
+    pub(super) heals_late: bool,
 }
 
 impl Case {
@@ -77,6 +78,7 @@ impl Case {
             other_jobs: 5,
             acquire: None,
             faults: faults.to_vec(),
+            heals_late: true,
         }
     }
 
@@ -104,7 +106,8 @@ impl Case {
         let Self { name, clients, job, other_jobs, .. } = self;
         let (sections, start, think) =
             if self.acquire.is_some() { (2, *job, job + 10) } else { (1, 0, 17) };
-        let last_fault = self.faults.iter().map(|fault| fault.over_at()).max();
+        let aftermath = |fault: &TimedFault| if self.heals_late { fault.aftermath() } else { 0 };
+        let last_fault = self.faults.iter().map(|it| it.1 + it.active_for() + aftermath(it)).max();
         // An aborted job is run again. A stale lock must expire before that, and the others follow.
         let bound = job + 150 + 2 * other_jobs * (clients - 1);
         let fencing = if self.fenced { "reads-and-writes" } else { "none" };

@@ -125,7 +125,10 @@ fn records_by_case<'a>(pair: &Pair, records: &'a [Record]) -> Vec<(Case, Vec<&'a
         records.iter().filter_map(|record| random_number(&record.scenario)).collect();
     let random = numbers.into_iter().map(|number| Case::random(pair, number));
     let with_records = |case: Case| {
-        let own = by_key.remove(&*case.key(pair)).unwrap_or_default();
+        let variants = [true, false].map(|heals_late| Case { heals_late, ..case.clone() });
+        let recorded = |it: Case| Some((by_key.remove(&*it.key(pair))?, it));
+        let (own, case) =
+            variants.into_iter().find_map(recorded).unwrap_or((BTreeMap::new(), case));
         (case, own.into_values().collect())
     };
     Case::standard(pair).into_iter().chain(random).map(with_records).collect()
