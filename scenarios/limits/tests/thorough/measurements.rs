@@ -56,6 +56,6 @@ fn profiles_find_the_measured_violations_and_limits() {
         }
     }
     // `docs/explanation/limits.md` states these results.
-    assert_eq!(violations, 38);
+    assert_eq!(violations, 41);
     assert_eq!(misses, ["etcd-mutex: pause limit", "postgres: pause limit"]);
 }
