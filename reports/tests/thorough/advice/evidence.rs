@@ -5,7 +5,7 @@ use crate::program::{locklab, stdout};
 use locklab_limits::advice::compared_locks;
 use locklab_limits::limits::{Trial, known, measured};
 use locklab_limits::validation::Pair;
-use locklab_scenarios::questions::Question;
+use locklab_scenarios::questions::{Case, Question};
 use locklab_scenarios::scenario::Scenario;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -58,6 +58,12 @@ fn first_duration_ms(text: &str) -> Option<f64> {
     })
 }
 
+/// Returns the size of the fault in a measured run, if its name is one that `run` accepts.
+fn size_ms(name: &str) -> Option<u64> {
+    let of_trial = || Trial::find(name).map(|it| it.size().as_millis() as u64);
+    Case::named(name).map(|it| it.size()).or_else(of_trial)
+}
+
 #[test]
 fn no_limit_is_longer_than_a_measured_violation() {
     for measurement in measured::built_in() {
@@ -72,8 +78,7 @@ fn no_limit_is_longer_than_a_measured_violation() {
             }
             assert_eq!(cell["verdict"], "unsafe", "{context}");
             if cell["only_if_long"] == true {
-                let stored = cell["run"]["scenario"].as_str().and_then(Trial::find);
-                let stored = stored.map(|run| run.size().as_millis() as u64);
+                let stored = cell["run"]["scenario"].as_str().and_then(size_ms);
                 let shortest = cell["run"]["tolerated_ms"].as_u64().or(stored);
                 assert!(shortest.is_some_and(|it| it <= size), "{context}");
                 let reason = found["reason"].as_str().expect("text");
@@ -216,7 +221,7 @@ fn a_measurement_is_current_and_covers_only_its_own_lease() {
             measured::all_of(&one.product).map(|it| it.arguments.clone()).collect()
         );
         for run in one.faults.values().filter_map(|fault| fault.witness.as_ref()) {
-            assert!(Trial::find(&run.scenario).is_some(), "{}", run.scenario);
+            assert!(size_ms(&run.scenario).is_some(), "{}", run.scenario);
         }
     }
     let label = |options| limits(options, "redis-py")["validation"].to_string();

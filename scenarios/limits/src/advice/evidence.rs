@@ -206,7 +206,9 @@ fn lower_outcome(outcome: &mut FaultOutcome, row: Question, findings: &[Finding]
 }
 
 fn trial_size_ms(run: &Counterexample) -> Option<u64> {
-    run.tolerated_ms.or_else(|| Trial::find(&run.scenario).map(|trial| millis(trial.size())))
+    let of_case = || Case::named(&run.scenario).map(|case| case.size());
+    let of_trial = || Trial::find(&run.scenario).map(|trial| millis(trial.size()));
+    run.tolerated_ms.or_else(of_case).or_else(of_trial)
 }
 
 /// Returns the length of the shortest restart, failover or partition that is known to break a lock,
