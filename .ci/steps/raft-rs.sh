@@ -56,6 +56,9 @@ record_baseline() {
 lint() {
     cd "$example"
     cargo fmt --check
+    for mistake in mistakes/*.patch; do
+        patch --dry-run --silent --strip 1 --fuzz 0 < "$mistake" || { echo "$mistake no longer applies" >&2 && exit 1; }
+    done
     export CARGO_MANIFEST_DIR=$example
     clippy=(clippy-driver "${flags[@]}" --emit metadata --out-dir "$scratch/lints" -D warnings)
     "${clippy[@]}" "${library[@]}"
