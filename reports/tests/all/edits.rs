@@ -41,7 +41,7 @@ fn a_baseline_that_could_not_be_written_is_not_announced() {
     // The limit on the size of a file stands in for a full disk.
     let limited = |line: &str| {
         let script = format!("trap '' XFSZ; ulimit -f 0; exec \"$0\" {line}");
-        let mut shell = std::process::Command::new("sh");
+        let mut shell = std::process::Command::new("/bin/sh");
         shell.args(["-c", &script, env!("CARGO_BIN_EXE_locklab")]).current_dir(&directory);
         let output = shell.output().unwrap();
         assert_eq!(output.status.code(), Some(2), "{line}");

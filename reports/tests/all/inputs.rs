@@ -176,7 +176,7 @@ fn judge_reads_more_than_its_memory_or_says_that_it_lacks_some() {
     let capped = |text: &str, line: &str| {
         let directory = tempfile::tempdir().expect("a directory");
         std::fs::write(directory.path().join("big.jsonl"), text).expect("written");
-        let mut shell = std::process::Command::new("sh");
+        let mut shell = std::process::Command::new("/bin/sh");
         shell.args(["-c", &format!("ulimit -d 24000; {line}"), env!("CARGO_BIN_EXE_locklab")]);
         shell.current_dir(directory.path()).output().expect("it runs")
     };
@@ -186,7 +186,7 @@ fn judge_reads_more_than_its_memory_or_says_that_it_lacks_some() {
         format!(r#"{{"time":{time},"client":{client},"event":"{event}","_":"{padding}"}}"#) + "\n"
     };
     let text = String::from_iter((0..1000).map(event));
-    for line in [r#""$0" judge big.jsonl"#, r#"cat big.jsonl | "$0" judge -"#] {
+    for line in [r#""$0" judge big.jsonl"#, r#"command -p cat big.jsonl | "$0" judge -"#] {
         let output = capped(&text, line);
         assert_eq!(output.status.code(), Some(0), "{line}: {}", stderr(&output));
         assert!(stdout(&output).contains("1000 operations"), "{}", stdout(&output));
