@@ -43,6 +43,11 @@ class Hold:
         self.deadline = 0.0
         self.ended = threading.Event()
 
+    def has_ended_after(self, seconds: float) -> bool:
+        # `Event.wait` follows the wall clock if Python was built without `sem_clockwait`.
+        time.sleep(max(seconds, 0))
+        return self.ended.is_set()
+
 
 class Fixed(Adapter):
     name, version = "seeded", "1"

@@ -19,7 +19,7 @@ class Renewed(Fixed):
 
     def keep_renewing(self, hold: Hold) -> None:
         interval = self.lease / 3
-        while not hold.ended.wait(interval):
+        while not hold.has_ended_after(interval):
             try:
                 if not self.renew(hold):
                     self.give_up(hold)
@@ -29,7 +29,7 @@ class Renewed(Fixed):
 
     def watch(self, hold: Hold) -> None:
         while clock() < hold.deadline:
-            if hold.ended.wait(hold.deadline - clock()):
+            if hold.has_ended_after(hold.deadline - clock()):
                 return
         self.give_up(hold)
 
