@@ -1,5 +1,6 @@
 //! A single node: its machine, its armed timers, and all possible results of one input.
 
+mod connections;
 mod cost;
 mod execution;
 mod timers;
@@ -192,10 +193,11 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
             NodeInput::Message { from, body } if up => {
                 Input::Message { from: *from, body: body.clone() }
             }
-            NodeInput::Message { .. } => {
+            NodeInput::Message { from, body } => {
                 // The process is down, so the input is lost.
+                let sent = Vec::from_iter(self.reset(node, *from, body));
                 let unheard = LocalTransition::silent(before.clone());
-                return vec![LocalTransition { idle: true, ..unheard }];
+                return vec![LocalTransition { idle: sent.is_empty(), sent, ..unheard }];
             }
             NodeInput::Timer(timer) => {
                 begun.was_measured = T::disarm(&mut begun.state.clock, timer);
@@ -290,21 +292,6 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
         }
     }
 
-    /// Returns the messages that close the connections of a crashed process. A power failure sends
-    /// none.
-    fn closed_connections(
-        &self,
-        node: NodeId,
-        part: &NodeMachine<P>,
-        power: bool,
-    ) -> Vec<NetworkMessage<P>> {
-        if power {
-            return Vec::new();
-        }
-        let closed = self.system(node, part).closed_connections(node).into_iter();
-        closed.map(|(to, body)| NetworkMessage { from: node, to, body }).collect()
-    }
-
     fn dead(
         &self,
         node: NodeId,
@@ -374,6 +361,8 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
             StepEnd::Whole => (during, None),
             StepEnd::Dead { power, .. } => {
                 closed = self.closed_connections(node, &during.part, power);
+                let before = self.closed_connections(node, &begun.state.part, power);
+                closed.extend(connections::interrupted_closes(before, &execution.effects[last..]));
                 let dead = self.dead(node, &during, power);
                 seen.extend(self.surviving_write(&dead, &execution.effects[last..]));
                 (dead, Some(during))

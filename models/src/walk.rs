@@ -77,14 +77,15 @@ pub struct WalkReport {
 pub fn beyond<P: Protocol>(configuration: &ModelConfig<P>) -> ModelConfig<P> {
     let ModelConfig { bounds, breaks, .. } = configuration;
     let wider = |bound: u8, by: u8| if bound == u8::MAX { bound } else { bound.saturating_add(by) };
+    let of_datagrams = if configuration.setting.protocol.needs_connections() { 0 } else { 4 };
     let mut beyond = configuration.clone();
     beyond.bounds = Bounds {
         acquires: wider(bounds.acquires, 6),
         retries: wider(bounds.retries, 20),
         failures: wider(bounds.failures, 6),
         server_timers: wider(bounds.server_timers, 20),
-        duplicates: wider(bounds.duplicates, 4),
-        drops: wider(bounds.drops, 4),
+        duplicates: wider(bounds.duplicates, of_datagrams),
+        drops: wider(bounds.drops, of_datagrams),
         crashes: if bounds.crashes > 0 { wider(bounds.crashes, 3) } else { 0 },
         power_failures: if bounds.power_failures > 0 { wider(bounds.power_failures, 3) } else { 0 },
         delays: bounds.delays.map(|delays| wider(delays, 4)),

@@ -2,6 +2,7 @@
 //!
 //! `cargo test` leaves them out; `cargo thorough` runs them, and so does CI.
 
+mod connections;
 mod erased;
 mod hangs;
 mod liveness;
