@@ -279,3 +279,15 @@ fn the_gate_excuses_only_the_pairs_that_a_comparison_no_longer_runs() {
         [Some(0), Some(1)]
     );
 }
+
+/// Each of these names is both a product and its algorithm.
+#[test]
+fn the_table_of_check_has_one_row_for_each_named_product() {
+    let output = locklab(&["check", "mysql", "shedlock"]);
+    let text = stdout(&output);
+    assert!(output.status.success(), "{text}");
+    let rows = text.lines().skip(1).take_while(|line| !line.is_empty());
+    let mut locks = Vec::from_iter(rows.filter_map(|row| row.split(' ').next()));
+    locks.sort_unstable();
+    assert_eq!(locks, ["mysql", "shedlock"], "{text}");
+}

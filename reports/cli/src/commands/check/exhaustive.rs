@@ -147,8 +147,10 @@ impl Check {
         for product in &tokenless {
             table.add_product_without_tokens(product.name(), algorithm_of(product));
         }
-        for algorithm in tokenless.into_iter().map(algorithm_of) {
-            if others.iter().all(|lock| algorithm_of(lock) != algorithm) {
+        for algorithm in tokenless.iter().copied().map(algorithm_of) {
+            // A product such as `postgres` has the name of its algorithm, and so the same row.
+            let is_product = tokenless.iter().any(|product| product.name() == algorithm);
+            if !is_product && others.iter().all(|lock| algorithm_of(lock) != algorithm) {
                 table.remove(algorithm);
             }
         }
